@@ -108,11 +108,13 @@ const SHARED_WITH_PAGES = [
   "src/base/text/name-doubt.ts",
   "src/base/text/render-bytes.ts",
   "src/base/text/text-file.ts",
+  "src/base/text/typed-name.ts",
   "src/client/records/key-holders.ts",
   "src/client/records/plain-decoders.ts",
   "src/config/findings/finding-codes.ts",
   "src/config/topics/cleanup-policy.ts",
   "src/config/topics/topic-names.ts",
+  "src/console/api/records/export-range.ts",
 ];
 
 /** They load zod, which would slow the start of every broker and command. */

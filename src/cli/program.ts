@@ -12,12 +12,12 @@ import { describeVersion } from "../broker/version.ts";
 import { NO_CHECK_VARIABLE, refuseUnsafeRuntimeOptions } from "../config/security/tls-environment.ts";
 import { applyCollectorOptions } from "../machine/collector-options.ts";
 import { deferCompiling } from "../machine/compiler.ts";
-import { warnOfDoubtfulNames } from "./doubtful-names.ts";
 import type { HealthFlags } from "./health/health-command.ts";
 import { translateKafkaFlags } from "./kafka-flags.ts";
 import { addBackupSubcommands } from "./offline/backup-subcommands.ts";
 import { addBucketSubcommands, addWalSubcommands } from "./offline/storage-subcommands.ts";
 import { parseOutput } from "./output.ts";
+import { readNames } from "./read-names.ts";
 import { addAclSubcommands } from "./remote/access/acl-subcommands.ts";
 import { addTokenSubcommands } from "./remote/access/token-subcommands.ts";
 import { addUserSubcommands } from "./remote/access/user-subcommands.ts";
@@ -221,7 +221,7 @@ export function buildProgram(finish: (exitCode: number) => void, args: readonly 
   // Otherwise `weir schema delete orders-value --version 1` would print Weir's version, and succeed. Subcommands must not inherit this.
   program.enablePositionalOptions();
   refuseRepeatedOptions(program);
-  program.hook("preAction", (_, command) => warnOfDoubtfulNames(command));
+  program.hook("preAction", (_, command) => readNames(command));
   return program;
 }
 

@@ -16,9 +16,6 @@ export const EVERY_USER = "User:*";
  */
 export const PROTO_IMPORTS = "subject:*.proto";
 
-/** Converts a user name such as "alice" to the principal "User:alice". A text that begins with "User:" or "Group:" stays as it is. */
-export const toPrincipal = (user: string): string => (/^(?:User|Group):/.test(user) ? user : `User:${user}`);
-
 export interface AclPattern {
   readonly resourceType: number;
   readonly patternType: number;

@@ -116,7 +116,8 @@ testWeir("a terminal asks twice for the password, and does not show it", async (
 
 testWeir("doubtful names get a warning, and ordinary ones get none", async () => {
   const grant = (...words: string[]) => run(["acl", "grant", "producer", ...words]);
-  expect(await grant("--user", "shop ", "--topic", "a")).toMatchObject(ending(0, '"shop " ends with a space'));
+  expect(await grant("--user", "shop ", "--topic", "a")).toMatchObject(ending(0, '"shop " is read as "shop"'));
+  expect(await run(["user", "delete", "shop ", "--if-exists"])).toMatchObject(ending(0, '"shop " ends with a space'));
   expect(await grant("--user", "shop", "--topic", "a,b")).toMatchObject(ending(0, "not as a list; repeat --topic for each"));
   expect(await grant("--user", "shop", "--topic", "a*")).toMatchObject(ending(0, "use --topic-prefix without the star"));
   expect(await run(["topic", "delete", "a,b", "--if-exists"])).toMatchObject({

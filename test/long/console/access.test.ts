@@ -39,8 +39,8 @@ check("an admin creates a user, grants a role, sets a quota, adds an ACL, and is
 
   await page.goto("/access");
   await button("Create user").click();
-  await fill("Name", "shop ");
-  await page.getByText('"shop " ends with a space').waitFor();
+  await fill("Name", "shop,bank");
+  await page.getByText("is taken as one name").waitFor();
   await fill("Name", ODD_NAME);
   await fill("Password", "a long password");
   await fill("Repeat the password", "a long password");
@@ -76,7 +76,11 @@ check("an admin creates a user, grants a role, sets a quota, adds an ACL, and is
   await page.emulateMedia({ colorScheme: "dark" });
   await open("ACLs");
   await button("Add ACL").click();
-  await fill("User", "eve");
+  await fill("User", "User:eve ");
+  await fill("Name", "orders-*");
+  await dialog.getByText("Topics that begin with orders-").waitFor();
+  await fill("Name", "orders-*-eu");
+  await dialog.getByText("A star is a wildcard only at the end.").waitFor();
   await fill("Name", "salaries");
   await dialog.getByLabel("Permission").selectOption("DENY");
   await dialog.getByText("Deny READ").waitFor();
@@ -97,6 +101,19 @@ check("an admin creates a user, grants a role, sets a quota, adds an ACL, and is
   await page.getByText("Not allowed").waitFor();
   await button("Grant role").waitFor({ state: "detached" });
   expect(await page.locator("main").textContent()).not.toContain("CN=a/b");
+
+  const listMenu = async () => {
+    await page.goto("/topics");
+    await page.getByText("dora", { exact: true }).first().waitFor({ state: "attached" });
+    return page.getByRole("navigation", { name: "Main" }).getByRole("link").allTextContents();
+  };
+  expect(await listMenu()).toEqual(["Overview", "Topics", "Schemas", "Groups", "Clients"]);
+  await broker.run(["acl", "add", "--allow-principal", "dora ", "--operation", "Describe", "--cluster"]);
+  expect((await listMenu()).slice(5)).toEqual(["Brokers", "Links", "Access"]);
+  await page.goto("/access");
+  const tabs = page.getByRole("navigation", { name: "Views" }).getByRole("link");
+  await tabs.first().waitFor();
+  expect(await tabs.allTextContents()).toEqual(["Users", "Roles", "ACLs", "Tenants"]);
 });
 
 check("without an authorizer the page says what is in force, and how to turn ACLs on", async () => {

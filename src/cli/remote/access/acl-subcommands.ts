@@ -82,7 +82,7 @@ export function addAclSubcommands(program: Command, run: Run): void {
       run(flags, async (session) => (await import("./role-command.ts")).showRoles(session, flags)),
     );
   withRuleOptions(acl.command("add").description("allow or deny operations on resources"))
-    .option("--as-typed", "add it although its host, or a name in a DENY, looks mistyped", false)
+    .option("--as-typed", "keep the spaces around names, and add it although it looks mistyped", false)
     .action((flags: BrokerFlags & AclWords & { readonly asTyped: boolean }) =>
       run(flags, async (session) => (await import("./acl-command.ts")).addAcls(session, flags)),
     );

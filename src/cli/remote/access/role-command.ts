@@ -3,11 +3,12 @@
  * (`client/admin/roles.ts`).
  */
 
+import { toPrincipal } from "../../../base/text/typed-name.ts";
 import { invalidValue, usage } from "../../../base/trouble.ts";
 import { deleteAcls, everythingOf, findAcls, findMissingScope, planGrant, planRevocation } from "../../../client/admin/acl-requests.ts";
 import { findForeignType, findMissingType, ROLE_NAMES, type RoleName, summarizeRoles } from "../../../client/admin/roles.ts";
 import { OTHER_TENANT } from "../../../protocol/name-prefix.ts";
-import { type Acl, type AclPattern, PatternType, toPrincipal } from "../../../security/acl.ts";
+import { type Acl, type AclPattern, PatternType } from "../../../security/acl.ts";
 import { describe } from "../../../security/acl-text.ts";
 import { AclResource } from "../../../security/authorizer.ts";
 import { renderJson, renderLines, renderTable } from "../../output.ts";

@@ -1,5 +1,7 @@
 /** `weir user list|create|set-password|delete`. */
+
 import { toShellWord } from "../../../base/text/shell-word.ts";
+import { toUserName } from "../../../base/text/typed-name.ts";
 import { escapeControls, ignoreTrouble, invalidValue, keepTrouble, nonRetryable, type Trouble, usage } from "../../../base/trouble.ts";
 import { everythingOf, findAcls } from "../../../client/admin/acl-requests.ts";
 import { summarizeRoles } from "../../../client/admin/roles.ts";
@@ -144,7 +146,7 @@ function parseMechanism(text: string): ScramMechanism {
 
 /** Parses a user name. It also accepts User:NAME, because `weir acl` shows users in that form. */
 function parseName(given: string): string {
-  const name = given.replace(/^User:/, "");
+  const name = toUserName(given);
   if (name === "" || name === "*") throw invalidValue("<name>", given, "name one user");
   return name;
 }

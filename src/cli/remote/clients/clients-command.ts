@@ -1,4 +1,5 @@
 /** `weir cluster clients`: the applications of the whole cluster, with their errors, findings and hints. */
+import { toPrincipal } from "../../../base/text/typed-name.ts";
 import { unsupported } from "../../../client/admin/brokers.ts";
 import { isTool } from "../../../client/admin/clients/add-applications.ts";
 import { withTrend } from "../../../client/admin/clients/application-trend.ts";
@@ -27,7 +28,7 @@ export interface ClientsOptions {
 /** Runs `weir cluster clients`, and returns its exit code. The code is 1 if a broker has not reported its clients. */
 export async function listClients({ client, output, print, warn }: BrokerSession, options: ClientsOptions): Promise<number> {
   const { user, clientId, topic } = options;
-  const principal = user === undefined || user.startsWith("User:") ? user : `User:${user}`;
+  const principal = user && toPrincipal(user);
   // Time series are requested only for a single client id, because those of all applications would not fit into a response.
   const trends = options.detail && clientId !== undefined ? "all" : undefined;
   const [{ isSupported, incompleteBrokers: _, isRestricted: __, ...found }, known] = await Promise.all([

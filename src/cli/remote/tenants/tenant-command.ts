@@ -1,6 +1,7 @@
 /** The subcommands of `weir tenant`, which create, list, change and delete tenants. Each function rejects with a Trouble if it fails. */
 
 import { renderBytes } from "../../../base/text/render-bytes.ts";
+import { toPrincipal } from "../../../base/text/typed-name.ts";
 import { invalidValue, mistake } from "../../../base/trouble.ts";
 import { parseAmount } from "../../../base/units.ts";
 import { listFirstTenantWarnings } from "../../../client/admin/tenants/first-tenant.ts";
@@ -10,7 +11,6 @@ import { tryReadUserName } from "../../../config/topics/tenant-names.ts";
 import { toTenantPrefix } from "../../../metadata/maps/tenants.ts";
 import { CONFLICTS_CODE, joinPlans } from "../../../protocol/tenants/adoption.ts";
 import type { TenantCreation, TenantRequest, TenantSettings } from "../../../protocol/tenants/tenant-call.ts";
-import { toPrincipal } from "../../../security/acl.ts";
 import { renderJson, renderLines, renderTable } from "../../output.ts";
 import type { BrokerSession } from "../broker-session.ts";
 import { parseCount } from "../subcommand-options.ts";

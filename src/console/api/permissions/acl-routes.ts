@@ -15,7 +15,7 @@ import { ApiProblem } from "../problems.ts";
 import { changeAcls, toRow } from "./acl-changes.ts";
 import { AclChange, AclEdit, AclQuery, AclRow, NewAcl } from "./permission-schemas.ts";
 
-const MISTYPED_REMEDY = "correct it; if it is meant, send asTyped, or use `weir acl add --as-typed`";
+const MISTYPED_REMEDY = "correct it; if it is meant, use `weir acl add --as-typed`";
 
 export function addAclRoutes(api: ApiRouter): void {
   api.openapi(

@@ -181,5 +181,11 @@ export const Quota = z
   .openapi("Quota");
 export type Quota = z.infer<typeof Quota>;
 
-export const NewQuota = z.strictObject({ entity: entityOf(Name), values: NewValues }).openapi("NewQuota");
+export const NewQuota = z
+  .strictObject({
+    entity: entityOf(Name),
+    values: NewValues,
+    keepOthers: z.boolean().default(false).describe("Keeps the quotas that are not named."),
+  })
+  .openapi("NewQuota");
 export const QuotaRemoval = z.strictObject({ entity: entityOf(Name) }).openapi("QuotaRemoval");

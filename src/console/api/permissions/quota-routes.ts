@@ -44,13 +44,13 @@ export function addQuotaRoutes(api: ApiRouter): void {
       path: "/access/quotas",
       operationId: "setQuota",
       summary: "Set the quotas of a user, a client id or an address",
-      request: { body: body(NewQuota, "The entity and its quotas. Quotas that are not named are removed.") },
-      responses: { 200: answers(Quota, "The stored quotas."), ...PROBLEMS },
+      request: { body: body(NewQuota, "The entity and its quotas. Without `keepOthers`, quotas that are not named are removed.") },
+      responses: { 200: answers(Quota, "The quotas that were set."), ...PROBLEMS },
     }),
     async (context) => {
-      const { entity, values } = context.req.valid("json");
+      const { entity, values, keepOthers } = context.req.valid("json");
       const quota = { entity, values: values as Quota["values"] };
-      await replaceQuota(context.var.kafka, quota);
+      await setQuota(context.var.kafka, quota, keepOthers);
       return context.json(quota, 200);
     },
   );
@@ -66,7 +66,7 @@ export function addQuotaRoutes(api: ApiRouter): void {
     }),
     async (context) => {
       const quota = { entity: context.req.valid("json").entity, values: {} };
-      await replaceQuota(context.var.kafka, quota);
+      await setQuota(context.var.kafka, quota, false);
       return context.json(quota, 200);
     },
   );
@@ -86,12 +86,13 @@ function readQuotas(kafka: KafkaClient): Promise<readonly Quota[]> {
   });
 }
 
-async function replaceQuota(kafka: KafkaClient, { entity, values }: Quota): Promise<void> {
+async function setQuota(kafka: KafkaClient, { entity, values }: Quota, keepsOthers: boolean): Promise<void> {
   const parts = ENTITY_TYPES.flatMap(([field, entityType]) => {
     const entityName = entity[field];
     return entityName === undefined ? [] : [{ entityType, entityName }];
   });
-  const ops = Object.values(QuotaKey).map((key) => ({ key, value: values[key] ?? 0, remove: values[key] === undefined }));
+  const keys = keepsOthers ? Object.keys(values) : Object.values(QuotaKey);
+  const ops = keys.map((key) => ({ key, value: values[key] ?? 0, remove: values[key] === undefined }));
   await kafka.retrying(async () => {
     const request = newAlterClientQuotasRequest({ entries: [{ entity: parts, ops }] });
     const { entries } = await (await kafka.any()).request(alterClientQuotasApi, request);

@@ -6,6 +6,7 @@
  * held back until the next chunk. If the broker dies, the file then ends in an unfinished line. After any other failure, a last line names
  * the error, and the connection is reset.
  */
+
 import { createRoute, type z } from "@hono/zod-openapi";
 import type { Context } from "hono";
 import { TimeSlices } from "../../../base/time-slices.ts";
@@ -20,6 +21,7 @@ import type { HttpUser } from "../../users/http-user.ts";
 import { type ApiEnv, type ApiRouter, PROBLEMS, TopicPath } from "../api-router.ts";
 import { ApiProblem, toProblem } from "../problems.ts";
 import { parseCursor, writeCursor } from "./cursor.ts";
+import { findRangeError } from "./export-range.ts";
 import { LINES_TYPE } from "./parse-records.ts";
 import { type RawPage, type Reading, readRecords } from "./read-records.ts";
 import { ExportQuery, ReadQuery } from "./record-schemas.ts";
@@ -64,7 +66,8 @@ export function addExportRoutes(api: ApiRouter, beginReading: BeginReading): voi
     const selection = context.req.valid("query");
     if (selection.offset !== undefined && selection.time !== undefined)
       throw new ApiProblem(400, "invalid-start", "offset and time exclude each other");
-    if (endsBeforeStart(selection)) throw new ApiProblem(400, "invalid-start", "the export would end before its start");
+    const rangeError = findRangeError(selection);
+    if (rangeError !== undefined) throw new ApiProblem(400, "invalid-start", rangeError);
     const { topic } = context.req.valid("param");
     const { user } = context.var;
     const query: ReadQuery = { ...ReadQuery.parse({ limit: PAGE_RECORDS }), ...selection };
@@ -93,10 +96,6 @@ export function addExportRoutes(api: ApiRouter, beginReading: BeginReading): voi
       throw error;
     }
   });
-}
-
-function endsBeforeStart({ offset = "0", endOffset, time = 0, endTime }: Selection): boolean {
-  return BigInt(endOffset ?? offset) < BigInt(offset) || (endTime ?? time) < time;
 }
 
 /**

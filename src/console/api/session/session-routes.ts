@@ -32,6 +32,8 @@ function describe(logins: Logins, { services }: ApiEnv["Variables"], login: Logi
       createTopics: isAdmitted && mayCreate,
       writeTopics: isAdmitted && onAnyTopic(Operation.WRITE),
       silenceFindings: isAdmitted && mayOnCluster(scope, Operation.ALTER_CONFIGS),
+      describeCluster: isAdmitted && mayOnCluster(scope, Operation.DESCRIBE),
+      listQuotas: isAdmitted && mayOnCluster(scope, Operation.DESCRIBE_CONFIGS),
     },
     showsConnectors: isAdmitted && hasConnect && mayOnCluster(scope, Operation.DESCRIBE),
     by,

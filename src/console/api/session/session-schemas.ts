@@ -20,7 +20,13 @@ export const Session = z
     tenant: z.string().nullable().openapi({ description: "The tenant of which the user is a member.", example: "shop" }),
     administers: z.array(z.string()).describe("The tenants whose administrator the user is."),
     allowed: z
-      .object({ createTopics: z.boolean(), writeTopics: z.boolean(), silenceFindings: z.boolean() })
+      .object({
+        createTopics: z.boolean(),
+        writeTopics: z.boolean(),
+        silenceFindings: z.boolean(),
+        describeCluster: z.boolean(),
+        listQuotas: z.boolean(),
+      })
       .describe("What the ACLs allow this user. For topics, one name is enough."),
     showsConnectors: z.boolean().describe("Whether `console.connect.urls` is set, and the user may list connectors."),
     by: z.enum(["nothing", "cookie", "password", "token", "certificate"]).describe("How this request was authenticated."),

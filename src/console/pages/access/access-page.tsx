@@ -1,6 +1,8 @@
 /** The page "Access": users, roles, ACLs, quotas and tenants, and the rules that are in force. */
+
 import type { AccessRules } from "../../api/permissions/permission-schemas.ts";
-import { Await, Card, Command, Empty, isMember, Notice, PageHeader, StatusBadge, useApi } from "../kit/kit.ts";
+import type { Session } from "../../api/session/session-schemas.ts";
+import { Await, Card, Command, Empty, Notice, PageHeader, StatusBadge, session, useApi } from "../kit/kit.ts";
 import { Acls } from "./acls.tsx";
 import { Quotas } from "./quotas.tsx";
 import { Roles } from "./roles.tsx";
@@ -8,13 +10,24 @@ import { Tenants } from "./tenants.tsx";
 import { Users } from "./users.tsx";
 import "./access.css";
 
+const maySeeRights = ({ allowed, administers }: Session): boolean => allowed.describeCluster || administers.length > 0;
+
 const SECTIONS = [
-  { name: "users", label: "Users", View: Users, needsAcls: false },
-  { name: "roles", label: "Roles", View: Roles, needsAcls: true },
-  { name: "acls", label: "ACLs", View: Acls, needsAcls: true },
-  { name: "quotas", label: "Quotas", View: Quotas, needsAcls: false, isOfCluster: true },
-  { name: "tenants", label: "Tenants", View: Tenants, needsAcls: false, isOfCluster: true },
+  { name: "users", label: "Users", View: Users, needsAcls: false, mayOpen: maySeeRights },
+  { name: "roles", label: "Roles", View: Roles, needsAcls: true, mayOpen: maySeeRights },
+  { name: "acls", label: "ACLs", View: Acls, needsAcls: true, mayOpen: maySeeRights },
+  { name: "quotas", label: "Quotas", View: Quotas, needsAcls: false, mayOpen: ({ allowed }: Session) => allowed.listQuotas },
+  {
+    name: "tenants",
+    label: "Tenants",
+    View: Tenants,
+    needsAcls: false,
+    mayOpen: (user: Session) => user.tenant === null && maySeeRights(user),
+  },
 ];
+
+/** Lists the tabs of this page that the user may open. */
+export const listAccessSections = (user: Session | undefined) => SECTIONS.filter(({ mayOpen }) => user !== undefined && mayOpen(user));
 
 const STATES = {
   off: ["neutral", "ACLs are off"],
@@ -22,10 +35,11 @@ const STATES = {
   enforced: ["ok", "ACLs are enforced"],
 } as const;
 
-export function AccessPage({ section = "users" }: { section?: string }) {
+export function AccessPage(props: { section?: string }) {
+  const sections = listAccessSections(session.value);
+  const section = props.section ?? sections[0]?.name ?? "users";
   const loaded = useApi<AccessRules>("/access");
   const current = SECTIONS.find(({ name }) => name === section);
-  const sections = SECTIONS.filter(({ isOfCluster }) => !isOfCluster || !isMember());
   const state = loaded.data && STATES[loaded.data.acls];
   return (
     <>

@@ -1,6 +1,8 @@
 /** Every change of ACLs goes through this dialog. It shows a dry run, and warns before users take away their own permissions. */
+
 import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
+import { toPrincipal } from "../../../base/text/typed-name.ts";
 import type { AclChange, AclRow } from "../../api/permissions/permission-schemas.ts";
 import {
   api,
@@ -14,6 +16,8 @@ import {
   TextField,
   toast,
   toStoredName,
+  toUserName,
+  trimName,
   UserText,
   useApi,
   useLoad,
@@ -32,17 +36,27 @@ export const RESOURCES: Readonly<Record<AclRow["resource"], string>> = {
 };
 
 /** Converts the text that the user has entered to a Kafka principal. A name without "User:" or "Group:" is taken as a user. */
-export function toPrincipal(typed: string): string {
-  return typed.startsWith("Group:") ? typed : `User:${toStoredName(typed.replace(/^User:/, ""))}`;
+export function readPrincipal(typed: string): string {
+  const name = trimName(typed);
+  return name.startsWith("Group:") ? name : toPrincipal(toStoredName(toUserName(name)));
 }
 
 /**
- * Converts the name of a topic, consumer group or transactional id, as the user has entered it, to the stored name. For a member of a
- * tenant, that adds the tenant's prefix. The wildcard `*` stays unchanged, and the broker interprets it.
+ * Converts the name of a topic, consumer group or transactional id, as the user has entered it, to that of an ACL. A name that ends in `*`,
+ * such as `orders-*`, is a prefix. The wildcard `*` stays unchanged, and the broker interprets it. `toStored` converts any other name.
  */
-export const toResourceName = (typed: string): string => (typed === "*" ? typed : toStoredName(typed));
+export function readPattern(typed: string, toStored = toStoredName): { name: string; pattern?: "PREFIXED" } {
+  const name = trimName(typed);
+  if (name === "*") return { name };
+  return name.endsWith("*") ? { name: toStored(name.slice(0, -1)), pattern: "PREFIXED" } : { name: toStored(name) };
+}
 
-export const isWholePrincipal = (typed: string): boolean => !["", "User:", "Group:"].includes(typed);
+/** Returns a field's `warning` for names from `readPattern`. */
+export function warnOfPatterns(...names: readonly string[]): string | undefined {
+  return names.some((name) => name !== "*" && name.includes("*")) ? "A star is a wildcard only at the end." : warnOfNames(...names);
+}
+
+export const isWholePrincipal = (typed: string): boolean => !["", "User:", "Group:"].includes(trimName(typed));
 
 export function UserField({ value, onChange }: { value: string; onChange: (value: string) => void }) {
   const users = useApi<{ items: { name: string }[] }>("/access/users", { query: { limit: 1000 } });
@@ -51,7 +65,7 @@ export function UserField({ value, onChange }: { value: string; onChange: (value
   const hint =
     tenant === undefined
       ? "Also the name in a certificate or a token. * stands for all users, and Group:NAME for a group of tokens."
-      : `Also a group of tokens, as Group:${tenant}.NAME. ${value.startsWith("Group:") ? "" : explainPrefix(value.replace(/^User:/, ""))}`;
+      : `Also a group of tokens, as Group:${tenant}.NAME. ${value.startsWith("Group:") ? "" : explainPrefix(toUserName(trimName(value)))}`;
   return <TextField label="User" required warning={warnOfNames(value)} {...{ value, onChange, suggestions, hint }} />;
 }
 

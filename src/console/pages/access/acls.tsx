@@ -14,9 +14,17 @@ import {
   toVisibleText,
   UserText,
   useQuery,
-  warnOfNames,
 } from "../kit/kit.ts";
-import { AclChangeDialog, isWholePrincipal, RESOURCES, Resource, toPrincipal, toResourceName, UserField } from "./acl-change-dialog.tsx";
+import {
+  AclChangeDialog,
+  isWholePrincipal,
+  RESOURCES,
+  Resource,
+  readPattern,
+  readPrincipal,
+  UserField,
+  warnOfPatterns,
+} from "./acl-change-dialog.tsx";
 import { ListCard, type SectionProps, useRows } from "./list-card.tsx";
 
 /** The ACL operations that have a meaning for each type of resource. */
@@ -129,9 +137,9 @@ function AddDialog(ends: { onDone: () => void; onClose: () => void }) {
   const isCluster = acl.resource === "CLUSTER";
   const operations = OPERATIONS[acl.resource];
   const operation = operations.includes(acl.operation) ? acl.operation : operations[0]!;
-  const name = isMember() && acl.resource === "USER" && !["", "*"].includes(acl.name) ? toPrincipal(acl.name) : toResourceName(acl.name);
-  const pattern = isCluster ? { name: "kafka-cluster", pattern: "LITERAL" } : { name };
-  const whole = { ...acl, operation, principal: toPrincipal(acl.principal), host: acl.host || "*", ...pattern };
+  const typed = readPattern(acl.name, acl.resource === "USER" && isWholePrincipal(acl.name) ? readPrincipal : undefined);
+  const pattern = isCluster ? { name: "kafka-cluster", pattern: "LITERAL" } : typed;
+  const whole = { ...acl, operation, principal: readPrincipal(acl.principal), host: acl.host.trim() || "*", ...pattern };
   const body = isWholePrincipal(acl.principal) && whole.name !== "" ? whole : undefined;
   return (
     <AclChangeDialog title="Add an ACL" submitLabel="Add" path="/access/acls" body={body} {...ends}>
@@ -147,11 +155,17 @@ function AddDialog(ends: { onDone: () => void; onClose: () => void }) {
             label="Name"
             required
             mono
-            hint={name === acl.name ? `* stands for all. ${explainPrefix("") ?? ""}`.trim() : `Stored as ${name}`}
-            warning={warnOfNames(bind("name").value)}
+            hint={typed.name === acl.name ? `* stands for all. ${explainPrefix("") ?? ""}`.trim() : `Stored as ${typed.name}`}
+            warning={warnOfPatterns(typed.name)}
             {...bind("name")}
           />
-          <Select label="Match" options={PATTERNS} {...bind("pattern")} />
+          <Select
+            label="Match"
+            options={PATTERNS}
+            {...bind("pattern")}
+            value={typed.pattern ?? acl.pattern}
+            disabled={"pattern" in typed}
+          />
         </div>
       )}
       <TextField label="Host" mono placeholder="any" hint="An IP address, or a network such as 10.0.0.0/8." {...bind("host")} />

@@ -13,16 +13,18 @@ import {
   TextField,
   toast,
   toSentence,
+  toUserName,
   toVisibleText,
+  trimName,
   UserText,
 } from "../kit/kit.ts";
+import { invalidField, useFieldErrors } from "../topics/field-errors.ts";
 import { ListCard, type SectionProps, useRows } from "./list-card.tsx";
 
 type Entity = Quota["entity"];
 type Part = keyof Entity;
 
 const PARTS = { user: "User", clientId: "Client id", ip: "Address" } as const;
-const PAGE_QUOTAS = 1000;
 const KINDS = [
   ["user", "A user"],
   ["clientId", "A client id"],
@@ -124,20 +126,9 @@ export function parseByteRate(text: string): number | string {
 /** A quota is stored under the user's name, without the "User:" of a principal. An empty field means the default. */
 function readName(part: Part, typed: string): string | null {
   if (typed === "") return null;
-  const name = (part === "user" ? typed.trim().replace(/^User:/, "") : typed).trim();
-  if (name === "") throw new Error(`${PARTS[part]}: enter a name, or leave the field empty`);
+  const name = part === "user" ? toUserName(trimName(typed)) : trimName(typed);
+  if (name === "") throw invalidField(`entity.${part}`, "enter a name, or leave the field empty");
   return name;
-}
-
-/** Returns the quotas that the entity already has. */
-async function readValues(entity: Entity): Promise<Quota["values"]> {
-  const search = entity.user ?? entity.clientId ?? entity.ip ?? "";
-  const isSame = (other: Entity) => (Object.keys(PARTS) as Part[]).every((part) => other[part] === entity[part]);
-  for (let skip = 0; ; skip += PAGE_QUOTAS) {
-    const { items } = await api<{ items: Quota[] }>("/access/quotas", { query: { search, skip, limit: PAGE_QUOTAS } });
-    const found = items.find((each) => isSame(each.entity));
-    if (found !== undefined || items.length < PAGE_QUOTAS) return found?.values ?? {};
-  }
 }
 
 function QuotaDialog({ quota, onDone, onClose }: { quota: Quota | undefined; onDone: () => void; onClose: () => void }) {
@@ -155,17 +146,19 @@ function QuotaDialog({ quota, onDone, onClose }: { quota: Quota | undefined; onD
     const value = read(limit);
     return typeof value === "number" ? limit.show(value) : toSentence(value);
   };
-  const submit = async () => {
-    const values = given.map((limit) => {
-      const value = read(limit);
-      if (typeof value === "string") throw new Error(`${limit.title}: ${value}`);
-      return [limit.name, value];
+  const errors = useFieldErrors();
+  const submit = () =>
+    errors.submit([...limits.map(({ name }) => `values.${name}`), ...parts.map((part) => `entity.${part}`)], async () => {
+      const values = given.map((limit) => {
+        const value = read(limit);
+        if (typeof value === "string") throw invalidField(`values.${limit.name}`, value);
+        return [limit.name, value];
+      });
+      const entity = quota?.entity ?? Object.fromEntries(parts.map((part) => [part, readName(part, String(texts[part] ?? ""))]));
+      // The form for a change shows all of the entity's quotas, so there an empty field removes one.
+      await api("/access/quotas", { method: "PUT", body: { entity, values: Object.fromEntries(values), keepOthers: quota === undefined } });
+      onDone();
     });
-    const entity = quota?.entity ?? Object.fromEntries(parts.map((part) => [part, readName(part, String(texts[part] ?? ""))]));
-    const kept = quota === undefined ? await readValues(entity) : {};
-    await api("/access/quotas", { method: "PUT", body: { entity, values: { ...kept, ...Object.fromEntries(values) } } });
-    onDone();
-  };
   const title = quota === undefined ? "Set a quota" : `Change the quota of ${nameOf(quota.entity)}`;
   return (
     <FormDialog title={title} submitLabel="Save" canSubmit={given.length > 0} onSubmit={submit} onClose={onClose}>
@@ -174,7 +167,13 @@ function QuotaDialog({ quota, onDone, onClose }: { quota: Quota | undefined; onD
           <Select label="Applies to" options={KINDS} value={kind} onChange={setKind} />
           <div class="field-row">
             {parts.map((part) => (
-              <TextField key={part} label={PARTS[part]} hint="Leave it empty to set the default." {...bind(part)} />
+              <TextField
+                key={part}
+                label={PARTS[part]}
+                hint="Leave it empty to set the default."
+                error={errors.at(`entity.${part}`)}
+                {...bind(part)}
+              />
             ))}
           </div>
         </>
@@ -184,7 +183,8 @@ function QuotaDialog({ quota, onDone, onClose }: { quota: Quota | undefined; onD
           pair[0] && (
             <div key={pair[0].name} class="field-row">
               {pair.map((limit) => {
-                const field = { label: `${limit.title} (${limit.unit})`, placeholder: "not set", ...bind(limit.name) };
+                const error = errors.at(`values.${limit.name}`);
+                const field = { label: `${limit.title} (${limit.unit})`, placeholder: "not set", error, ...bind(limit.name) };
                 return limit.show === formatByteRate ? (
                   <TextField key={limit.name} {...field} hint={given.includes(limit) ? explain(limit) : 'Such as "5 MB".'} />
                 ) : (

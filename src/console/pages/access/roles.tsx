@@ -12,10 +12,17 @@ import {
   toSentence,
   toVisibleText,
   UserText,
-  warnOfNames,
   withQuery,
 } from "../kit/kit.ts";
-import { AclChangeDialog, isWholePrincipal, RESOURCES, toPrincipal, toResourceName, UserField } from "./acl-change-dialog.tsx";
+import {
+  AclChangeDialog,
+  isWholePrincipal,
+  RESOURCES,
+  readPattern,
+  readPrincipal,
+  UserField,
+  warnOfPatterns,
+} from "./acl-change-dialog.tsx";
 import { ListCard, type SectionProps, useRows } from "./list-card.tsx";
 
 const NAMES_SHOWN = 5;
@@ -80,12 +87,12 @@ export function Roles({ rules, onPermissionsChange }: SectionProps) {
   );
 }
 
-/** Parses one resource name from each line. A name that ends in `*`, such as `orders-*`, is a prefix. */
+/** Parses one resource name from each line. */
 function parseNames(text: string) {
-  const names = text.split("\n").map((line) => line.trim());
-  return names
-    .filter(Boolean)
-    .map((name) => (name.length > 1 && name.endsWith("*") ? { name: name.slice(0, -1), pattern: "PREFIXED" } : { name }));
+  return text
+    .split("\n")
+    .map((line) => readPattern(line))
+    .filter(({ name }) => name !== "");
 }
 
 interface GrantDialogProps {
@@ -97,16 +104,15 @@ interface GrantDialogProps {
 }
 
 export function GrantDialog({ roles, grantee, ...ends }: GrantDialogProps) {
-  const [user, setUser] = useState(grantee === undefined ? "" : `User:${grantee}`);
+  const [user, setUser] = useState("");
   const title = grantee === undefined ? "Grant a role" : `Grant a role to ${grantee}`;
   const [role, setRole] = useState<RoleEdit["role"]>("viewer");
   const [texts, setTexts] = useState<Readonly<Record<string, string>>>({});
   const { summary, takes, needs } = roles.find(({ name }) => name === role)!;
-  const scope = takes.flatMap((resource) =>
-    parseNames(texts[resource] ?? "").map((each) => ({ resource, ...each, name: toResourceName(each.name) })),
-  );
-  const isComplete = isWholePrincipal(user) && needs.every((needed) => scope.some(({ resource }) => resource === needed));
-  const body = isComplete ? { role, principal: toPrincipal(user), scope } : undefined;
+  const scope = takes.flatMap((resource) => parseNames(texts[resource] ?? "").map((each) => ({ resource, ...each })));
+  const isComplete =
+    (grantee !== undefined || isWholePrincipal(user)) && needs.every((needed) => scope.some(({ resource }) => resource === needed));
+  const body = isComplete ? { role, principal: grantee === undefined ? readPrincipal(user) : `User:${grantee}`, scope } : undefined;
   return (
     <AclChangeDialog title={title} submitLabel="Grant" path="/access/roles/grant" body={body} {...ends}>
       {grantee === undefined && <UserField value={user} onChange={setUser} />}
@@ -122,7 +128,7 @@ export function GrantDialog({ roles, grantee, ...ends }: GrantDialogProps) {
                 mono
                 required={needs.includes(resource)}
                 placeholder={needs.includes(resource) ? "required" : "optional"}
-                warning={warnOfNames(...parseNames(texts[resource] ?? "").map(({ name }) => name))}
+                warning={warnOfPatterns(...parseNames(texts[resource] ?? "").map(({ name }) => name))}
                 value={texts[resource] ?? ""}
                 onChange={(text) => setTexts((old) => ({ ...old, [resource]: text }))}
               />

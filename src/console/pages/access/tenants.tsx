@@ -19,13 +19,14 @@ import {
   TextField,
   toast,
   toSentence,
+  trimName,
   UserText,
   warnOfNames,
   withQuery,
 } from "../kit/kit.ts";
 import { invalidField, useFieldErrors } from "../topics/field-errors.ts";
 import { MissingStats } from "../topics/notices.tsx";
-import { toPrincipal } from "./acl-change-dialog.tsx";
+import { readPrincipal } from "./acl-change-dialog.tsx";
 import { AdoptionPreview } from "./adoption-preview.tsx";
 import { ListCard, useRows } from "./list-card.tsx";
 import { parseByteRate } from "./quotas.tsx";
@@ -174,7 +175,7 @@ function DeleteDialog({ tenant: { name }, onDone, onClose }: DialogProps & { ten
   );
 }
 
-const splitLines = (text: string): string[] => text.split("\n").flatMap((line) => line.trim() || []);
+const splitLines = (text: string): string[] => text.split("\n").flatMap((line) => trimName(line) || []);
 const without = (all: readonly string[], removed: readonly string[]): string[] => all.filter((each) => !removed.includes(each));
 
 type LimitName = keyof Tenant["limits"];
@@ -216,10 +217,10 @@ function TenantDialog({ tenant, onDone, onClose }: DialogProps & { tenant: Tenan
     });
   const submit = () =>
     errors.submit([...(tenant ? [] : ["name"]), ...LIMITS.map((limit) => `limits.${limit.name}`)], async () => {
-      const [admins, limits] = [typedAdmins.map(toPrincipal), Object.fromEntries(readChangedLimits())];
+      const [admins, limits] = [typedAdmins.map(readPrincipal), Object.fromEntries(readChangedLimits())];
       const [groups, clients] = [splitLines(groupLines), splitLines(clientLines)];
       if (tenant === undefined) {
-        const body = { name: name.trim(), admins, groups, clients, limits, adopt, acceptConflicts };
+        const body = { name: trimName(name), admins, groups, clients, limits, adopt, acceptConflicts };
         onDone(`Created ${name}`, (await api<CreatedTenant>("/tenants", { body })).warnings);
       } else {
         const body = {
@@ -251,7 +252,7 @@ function TenantDialog({ tenant, onDone, onClose }: DialogProps & { tenant: Tenan
       />
     );
   };
-  const prefix = `${name.trim() || "NAME"}.`;
+  const prefix = `${trimName(name) || "NAME"}.`;
   return (
     <FormDialog
       title={tenant ? `Change ${name}` : "Create a tenant"}
@@ -301,9 +302,9 @@ function TenantDialog({ tenant, onDone, onClose }: DialogProps & { tenant: Tenan
       <div class="field-row">{LIMITS.slice(2, 4).map(showLimit)}</div>
       {LIMITS.slice(4).map(showLimit)}
       {tenant === undefined && <Checkbox label="Adopt topics and groups that have this prefix" value={adopt} onChange={setAdopt} />}
-      {adopt && name.trim() !== "" && (
+      {adopt && trimName(name) !== "" && (
         <AdoptionPreview
-          body={{ name: name.trim(), adopt, limits: { partitions: read(LIMITS[0]!).value } }}
+          body={{ name: trimName(name), adopt, limits: { partitions: read(LIMITS[0]!).value } }}
           isAccepted={acceptConflicts}
           onAccept={(isOn) => setAcceptedName(isOn ? name : undefined)}
         />

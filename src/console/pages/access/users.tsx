@@ -14,7 +14,9 @@ import {
   TextField,
   toast,
   toStoredName,
+  toUserName,
   toVisibleText,
+  trimName,
   UserText,
   warnOfNames,
   withQuery,
@@ -141,26 +143,28 @@ interface PasswordDialogProps {
 }
 
 function PasswordDialog({ user, isOwn, onSubmit, onClose }: PasswordDialogProps) {
-  const [name, setName] = useState(user ?? "");
+  const [name, setName] = useState("");
+  const typedName = toUserName(trimName(name));
   const [password, setPassword] = useState("");
   const [repeated, setRepeated] = useState("");
+  const isDifferent = repeated !== "" && repeated !== password;
   const secret = { type: "password", autoComplete: "new-password", required: true } as const;
   return (
     <FormDialog
       title={user === undefined ? "Create a user" : `Change the password of ${user}`}
       submitLabel={user === undefined ? "Create" : "Change password"}
-      canSubmit={password === repeated}
-      onSubmit={() => onSubmit({ name: toStoredName(name), password })}
+      canSubmit={!isDifferent}
+      onSubmit={() => onSubmit({ name: user ?? toStoredName(typedName), password })}
       onClose={onClose}
     >
       {user === undefined && (
-        <TextField label="Name" hint={explainPrefix(name)} required warning={warnOfNames(name)} value={name} onChange={setName} />
+        <TextField label="Name" hint={explainPrefix(typedName)} required warning={warnOfNames(name)} value={name} onChange={setName} />
       )}
       <TextField {...secret} label="Password" hint="Choose a long one. It cannot be shown later." value={password} onChange={setPassword} />
       <TextField
         {...secret}
         label="Repeat the password"
-        error={password.startsWith(repeated) ? undefined : "The passwords differ."}
+        error={isDifferent ? "The passwords differ." : undefined}
         value={repeated}
         onChange={setRepeated}
       />

@@ -1,8 +1,10 @@
 /**
  * The layout around every page of the console: the navigation sidebar, the "Skip to content" link, and the short pop-up messages (toasts).
  */
+
 import { useEffect, useErrorBoundary, useRef } from "preact/hooks";
 import type { Session } from "../../api/session/session-schemas.ts";
+import { listAccessSections } from "../access/access-page.tsx";
 import { Card, ErrorState, Icon, Logo, PageHeader, session, UserText, useApi, usePath } from "../kit/kit.ts";
 import { Toasts } from "../kit/toast.tsx";
 import { UserMenu } from "../login/user-menu.tsx";
@@ -21,22 +23,20 @@ const SECTIONS = [
   { href: "/access", label: "Access", icon: "access" },
 ] as const;
 
-/**
- * Returns whether a section of the navigation is hidden from this user. Brokers and Links are hidden from a tenant's members, who have no
- * permissions on the cluster. Access is hidden from them too, unless they administer the tenant.
- */
-function isRefused(href: string, { tenant, administers }: Session): boolean {
-  return tenant !== null && (href === "/brokers" || href === "/links" || (href === "/access" && administers.length === 0));
-}
+/** The sections that need a permission. The others show each user what it may see. */
+const MAY_OPEN: Readonly<Record<string, (user: Session) => boolean>> = {
+  "/connectors": ({ showsConnectors }) => showsConnectors,
+  "/brokers": ({ allowed }) => allowed.describeCluster,
+  "/links": ({ allowed }) => allowed.describeCluster,
+  "/access": (user) => listAccessSections(user).length > 0,
+};
 
 function Sidebar({ path }: { path: string }) {
   const { data } = useApi<Session>("/session");
   useEffect(() => {
     session.value = data;
   }, [data]);
-  const sections = SECTIONS.filter(({ href }) =>
-    href === "/connectors" ? data?.showsConnectors : data === undefined || !isRefused(href, data),
-  );
+  const sections = SECTIONS.filter(({ href }) => MAY_OPEN[href] === undefined || (data !== undefined && MAY_OPEN[href](data)));
   return (
     <header class="sidebar">
       <a class="brand" href="/">

@@ -50,7 +50,7 @@ function toRequest({ kind, value, topics }: Draft): GroupReset {
     shift: { kind: "shift", by: value.replace("+", "") },
   } as const;
   const chosen = topics.map(({ name, partitions }) => ({
-    name: toStoredName(name.trim()),
+    name: toStoredName(name),
     partitions: partitions.match(/\d+/g)?.map(Number),
   }));
   return { to: targets[kind], topics: chosen.length === 0 ? undefined : chosen, dryRun: true };

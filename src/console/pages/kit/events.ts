@@ -4,66 +4,36 @@
  */
 import { signal } from "@preact/signals";
 import { useEffect, useRef, useState } from "preact/hooks";
-import { apiUrl, fetchApi } from "./api.ts";
-
-const RETRY_MS = 3000;
-/** The broker sends an event every 2 s. After this much silence, the stream is shown as lost. After as much again, it is replaced. */
-const SILENT_MS = 8000;
+import { followStream } from "./follow-stream.ts";
 
 export const streamState = signal<"connecting" | "live" | "lost">("connecting");
 
-type EventName = "cluster" | "brokers" | "topics";
+const EVENT_NAMES = ["cluster", "brokers", "topics"] as const;
+type EventName = (typeof EVENT_NAMES)[number];
 
-const listeners = new Set<{ readonly name: EventName; readonly topics: readonly string[]; readonly take: (event: MessageEvent) => void }>();
-let stream: { readonly url: string; readonly source: EventSource } | undefined;
+const listeners = new Set<{ readonly name: EventName; readonly topics: readonly string[]; readonly take: (json: string) => void }>();
+let stream: { readonly key: string; readonly stop: () => void } | undefined;
 let timer: number | undefined;
-let silence: number | undefined;
-
-/** A connection that is cut without a reset causes no error. */
-function watchSilence(): void {
-  clearTimeout(silence);
-  silence = window.setTimeout(() => {
-    streamState.value = "lost";
-    silence = window.setTimeout(lose, SILENT_MS);
-  }, SILENT_MS);
-}
 
 function close(): void {
-  clearTimeout(silence);
-  stream?.source.close();
+  stream?.stop();
   stream = undefined;
 }
 
 /** Schedules an update of the stream's subscriptions. If several views mount or unmount together, the stream reconnects only once. */
-function updateSoon(delayMs = 0): void {
+function updateSoon(): void {
   clearTimeout(timer);
-  timer = window.setTimeout(update, delayMs);
+  timer = window.setTimeout(update);
 }
 
-function lose(): void {
-  close();
+function onLost(): void {
   streamState.value = "lost";
-  updateSoon(RETRY_MS);
-  // An EventSource does not reveal why it failed, so an ordinary API request is sent as a probe. If the login has ended, that request gets
-  // status 401, which redirects to the login page.
-  fetchApi("/cluster").catch(() => {});
 }
 
-function open(url: string): EventSource {
-  const source = new EventSource(url);
-  if (streamState.value !== "connecting") watchSilence();
-  for (const name of ["cluster", "brokers", "topics"]) {
-    source.addEventListener(name, () => {
-      streamState.value = "live";
-      watchSilence();
-    });
-  }
-  source.addEventListener("problem", () => {
-    streamState.value = "lost";
-  });
-  source.addEventListener("error", lose);
-  source.addEventListener("end", lose);
-  return source;
+function onEvent(name: string, json: string): void {
+  if (name === "problem") onLost();
+  if (EVENT_NAMES.includes(name as EventName)) streamState.value = "live";
+  for (const listener of listeners) if (listener.name === name) listener.take(json);
 }
 
 function update(): void {
@@ -74,10 +44,10 @@ function update(): void {
   }
   const join = (names: readonly string[]) => [...new Set(names)].sort().join();
   const watch = join([...listeners].flatMap(({ name }) => (name === "topics" ? [] : [name])));
-  const url = apiUrl("/events", { watch, topics: join([...listeners].flatMap(({ topics }) => topics)) });
-  if (stream?.url !== url) close();
-  stream ??= { url, source: open(url) };
-  for (const { name, take } of listeners) stream.source.addEventListener(name, take);
+  const query = { watch, topics: join([...listeners].flatMap(({ topics }) => topics)) };
+  const key = JSON.stringify(query);
+  if (stream?.key !== key) close();
+  stream ??= { key, stop: followStream("/events", { getQuery: () => query, onEvent, onLost }) };
 }
 
 document.addEventListener("visibilitychange", update);
@@ -96,8 +66,8 @@ export function useServerEvent<T>(
   handler.current = onEvent;
   useEffect(() => {
     if (name === "topics" && topics.length === 0) return;
-    const take = (event: MessageEvent) => {
-      const data: T = JSON.parse(event.data);
+    const take = (json: string) => {
+      const data: T = JSON.parse(json);
       setLatest(data);
       handler.current?.(data);
     };
@@ -106,7 +76,6 @@ export function useServerEvent<T>(
     updateSoon();
     return () => {
       listeners.delete(listener);
-      stream?.source.removeEventListener(name, take);
       updateSoon();
     };
   }, [name, topics.join()]);

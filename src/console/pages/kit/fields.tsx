@@ -2,6 +2,7 @@
 import type { ComponentChildren } from "preact";
 import { useEffect, useId, useRef, useState } from "preact/hooks";
 import { findNameDoubt, spellName } from "../../../base/text/name-doubt.ts";
+import { trimName } from "../../../base/text/typed-name.ts";
 import { Icon } from "./icons.tsx";
 
 interface FieldProps<Value> {
@@ -68,7 +69,7 @@ interface InputProps extends TextProps {
 
 /** Returns a field's `warning` if one of these user, group or topic names looks like a mistake. */
 export function warnOfNames(...names: readonly string[]): string | undefined {
-  for (const name of names) {
+  for (const name of names.map(trimName)) {
     const doubt = findNameDoubt(name);
     if (doubt !== undefined) return `${spellName(name)} ${doubt.text}.`;
   }

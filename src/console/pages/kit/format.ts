@@ -117,3 +117,17 @@ export function formatRanges(numbers: readonly number[], to = " to "): string {
   const ends = numbers.filter((number, at) => numbers[at + 1] !== number + 1);
   return starts.map((start, at) => (start === ends[at] ? `${start}` : `${start}${to}${ends[at]}`)).join(", ");
 }
+
+/**
+ * Puts the paths of request fields in an API error into words. "values.consumer_byte_rate: it must be at least 1" becomes "consumer byte
+ * rate: it must be at least 1". A topic's setting keeps its name. `field` is the path with which such a message begins.
+ */
+export function withoutFieldPaths(message: string, field: string | undefined): string {
+  if (!message.startsWith(`${field}: `)) return message;
+  const toWords = (path: string): string => {
+    if (path.startsWith("settings.")) return path.slice("settings.".length);
+    const name = path.split(".").findLast((part) => !/^\d+$/.test(part)) ?? path;
+    return name.replace(/_|(?=[A-Z])/g, " ").toLowerCase();
+  };
+  return message.replace(/(?<=^|; )[\w.]+(?=: )/g, toWords);
+}

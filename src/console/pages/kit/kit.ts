@@ -1,4 +1,5 @@
 /** The UI components and hooks that all pages of the console use. ../README.md describes them. */
+export { toUserName, trimName } from "../../../base/text/typed-name.ts";
 export * from "./api.ts";
 export * from "./buttons.tsx";
 export * from "./cards.tsx";
@@ -6,6 +7,7 @@ export * from "./charts.tsx";
 export * from "./dialog.tsx";
 export * from "./events.ts";
 export * from "./fields.tsx";
+export * from "./follow-stream.ts";
 export * from "./format.ts";
 export * from "./hooks.ts";
 export * from "./icons.tsx";

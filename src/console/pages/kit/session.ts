@@ -3,6 +3,7 @@
  * so those of a tenant have its prefix, as in "shop.orders".
  */
 import { signal } from "@preact/signals";
+import { trimName } from "../../../base/text/typed-name.ts";
 import type { Session } from "../../api/session/session-schemas.ts";
 
 /** The user's session, or undefined until it is loaded. Views that read it are rendered again when it arrives. */
@@ -17,10 +18,10 @@ export const getTenant = (): string | undefined => session.value?.tenant ?? unde
 /** Returns whether the user is a member of a tenant. Members see nothing of the cluster itself, such as its brokers. */
 export const isMember = (): boolean => getTenant() !== undefined;
 
-/** Adds the tenant's prefix to a typed name that lacks it. A member of a tenant may leave the prefix out, as its Kafka clients do. */
+/** Trims a typed name, and adds the tenant's prefix if it lacks it. A member may leave the prefix out, as its Kafka clients do. */
 export function toStoredName(typed: string): string {
-  const tenant = getTenant();
-  return tenant === undefined || typed === "" || typed.startsWith(`${tenant}.`) ? typed : `${tenant}.${typed}`;
+  const [tenant, name] = [getTenant(), trimName(typed)];
+  return tenant === undefined || name === "" || name.startsWith(`${tenant}.`) ? name : `${tenant}.${name}`;
 }
 
 /**
@@ -29,7 +30,7 @@ export function toStoredName(typed: string): string {
  */
 export function explainPrefix(typed: string): string | undefined {
   const { tenant = null, administers = [] } = session.value ?? {};
-  if (tenant !== null && typed !== "") return `Stored as ${toStoredName(typed)}`;
+  if (tenant !== null && trimName(typed) !== "") return `Stored as ${toStoredName(typed)}`;
   if (tenant !== null) return `The prefix "${tenant}." is added.`;
   return administers.length === 0 ? undefined : `Names in your tenant begin with ${administers.map((name) => `"${name}."`).join(" or ")}`;
 }

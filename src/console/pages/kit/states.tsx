@@ -4,7 +4,7 @@ import { ApiError } from "./api.ts";
 import { Button } from "./buttons.tsx";
 import { StatusBadge, type Tone } from "./cards.tsx";
 import { streamState } from "./events.ts";
-import { toSentence } from "./format.ts";
+import { toSentence, withoutFieldPaths } from "./format.ts";
 import type { Loaded } from "./hooks.ts";
 import { Icon, type IconName } from "./icons.tsx";
 import { UserText } from "./user-text.tsx";
@@ -53,8 +53,10 @@ export function Notice({ tone = "info", title, children }: { tone?: Tone; title?
 }
 
 export function ErrorText({ error }: { error: Error }) {
-  const remedy = error instanceof ApiError ? error.remedy : undefined;
-  return <UserText text={[error.message, remedy].flatMap((text) => (text ? [toSentence(text)] : [])).join(" ")} />;
+  const { remedy, field } = error instanceof ApiError ? error : {};
+  return (
+    <UserText text={[withoutFieldPaths(error.message, field), remedy].flatMap((text) => (text ? [toSentence(text)] : [])).join(" ")} />
+  );
 }
 
 /** Shows an error. It renders nothing if `error` is undefined. */

@@ -14,6 +14,7 @@ import {
   Select,
   TextField,
   toast,
+  trimName,
   UserText,
   useNavigate,
 } from "../kit/kit.ts";
@@ -73,7 +74,7 @@ export function CreateLinkDialog({ onClose }: { onClose: () => void }) {
     value: form[field],
     onChange: (value: (typeof form)[Field]) => setForm((old) => ({ ...old, [field]: value })),
   });
-  const [name, from, tenant] = [form.name.trim(), form.from.trim() || undefined, form.tenant.trim() || undefined];
+  const [name, from, tenant] = [trimName(form.name), form.from.trim() || undefined, trimName(form.tenant) || undefined];
   const request: NewLink = { ...form, name, from, tenant, topics: splitPatterns(form.topics), excludes: splitPatterns(form.excludes) };
   const { button: check, ...dryRun } = useDryRun<LinkPlan>("/links", { ...request, dryRun: true }, name !== "");
   const create = async () => {

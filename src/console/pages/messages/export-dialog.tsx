@@ -2,8 +2,21 @@
  * Exports the selected records as a file. The browser downloads the file itself, so there is no size limit, and the browser reports an
  * incomplete download.
  */
+
 import { useState } from "preact/hooks";
-import { apiUrl, describeZone, FormDialog, formatInteger, formatTime, type Query, Select, TextField, topicUrl } from "../kit/kit.ts";
+import { findRangeError } from "../../api/records/export-range.ts";
+import {
+  apiUrl,
+  describeZone,
+  FormDialog,
+  formatInteger,
+  formatTime,
+  type Query,
+  Select,
+  TextField,
+  topicUrl,
+  toSentence,
+} from "../kit/kit.ts";
 
 const FORMATS = [
   ["ndjson", "Lines of JSON"],
@@ -33,17 +46,15 @@ export function ExportDialog({ topic, query, onClose }: ExportProps) {
   const [format, setFormat] = useState<Format>("ndjson");
   const [end, setEnd] = useState("");
   const isByOffset = "offset" in query;
-  const isBackwards = isByOffset
-    ? /^\d+ \d+$/.test(`${query.offset} ${end}`) && BigInt(end) < BigInt(`${query.offset}`)
-    : Date.parse(end) < Number(query.time);
-  const field = { value: end, onChange: setEnd, error: isBackwards ? "The export would end before its start." : undefined };
+  const bound = end === "" ? {} : isByOffset ? { endOffset: end } : { endTime: Math.max(0, Date.parse(end)) };
+  const error = findRangeError({ offset: query.offset?.toString() || undefined, time: Number(query.time), ...bound });
+  const field = { value: end, onChange: setEnd, error: error && toSentence(error) };
   const save = () => {
-    const bound = end === "" ? {} : isByOffset ? { endOffset: end } : { endTime: Math.max(0, Date.parse(end)) };
     const href = apiUrl(`${topicUrl(topic)}/export`, { ...query, cursor: "", order: "", cut: "", isolation: "", format, ...bound });
     Object.assign(document.createElement("a"), { href, download: "" }).click();
   };
   return (
-    <FormDialog title="Export records" submitLabel="Export" canSubmit={!isBackwards} onSubmit={save} onClose={onClose}>
+    <FormDialog title="Export records" submitLabel="Export" canSubmit={error === undefined} onSubmit={save} onClose={onClose}>
       <p>{describe(query)}</p>
       <Select label="Format" value={format} onChange={setFormat} options={FORMATS} hint={HINTS[format]} />
       {isByOffset && <TextField label="End before offset" {...field} pattern="\d{1,18}" placeholder="The present end" />}

@@ -2,7 +2,7 @@
 
 import { useEffect, useRef, useState } from "preact/hooks";
 import type { RecordPage, TopicRecord } from "../../api/records/record-schemas.ts";
-import { ApiError, apiUrl, Button, Empty, ErrorNotice, fetchApi, formatCount, formatInteger, type Query, StatusBadge } from "../kit/kit.ts";
+import { ApiError, Button, Empty, ErrorNotice, followStream, formatCount, formatInteger, type Query, StatusBadge } from "../kit/kit.ts";
 import { countBetween } from "../topics/count-between.ts";
 import { RecordList } from "./record-list.tsx";
 import { recordsPath } from "./record-urls.ts";
@@ -15,7 +15,6 @@ const MAX_LISTED = 200;
  */
 const MAX_SEARCH_LAG = 100_000;
 
-const RETRY_MS = 2000;
 /** No response at all, and what a starting broker or its proxy responds. */
 const PASSING_STATUSES = [0, 502, 503, 504];
 
@@ -43,33 +42,21 @@ export function LiveRecords({ topic, query }: { topic: string; query: Query }) {
   const [error, setError] = useState<Error>();
   const [uncommitted, setUncommitted] = useState<RecordPage["uncommitted"]>([]);
   const cursor = useRef<string | undefined>(undefined);
-  const [attempt, setAttempt] = useState(0);
-  const wasRejected = useRef(false);
   const isHidden = useIsHidden();
   const isOn = state === "connecting" || state === "live";
 
   useEffect(() => {
     if (!isOn || isHidden) return;
-    const asked = {
-      ...query,
-      from: "end",
-      cursor: cursor.current,
-      limit: MAX_LISTED,
-      maxLag: query.filterType ? MAX_SEARCH_LAG : MAX_LISTED,
-    };
-    const source = new EventSource(apiUrl(recordsPath(topic), asked));
-    const fail = (reason: Error) => {
-      if (reason instanceof ApiError && reason.status === 410) cursor.current = undefined;
+    const maxLag = query.filterType ? MAX_SEARCH_LAG : MAX_LISTED;
+    const keepPause = (next: "live" | "connecting") => setState((old) => (old === "paused" || old === "failed" ? old : next));
+    const onLost = (reason?: ApiError) => {
+      if (reason === undefined || PASSING_STATUSES.includes(reason.status)) return keepPause("connecting");
+      if (reason.status === 410) cursor.current = undefined;
       setError(reason);
       setState("failed");
     };
-    const keepPause = (next: "live" | "connecting") => setState((old) => (old === "paused" || old === "failed" ? old : next));
-    setError(undefined);
-    source.onmessage = ({ data }) => {
-      const page: RecordPage = JSON.parse(data);
+    const takePage = (page: RecordPage) => {
       cursor.current = page.cursor;
-      wasRejected.current = false;
-      keepPause("live");
       setUncommitted(page.uncommitted);
       setSeen(({ records, received, skipped }) => ({
         records: [...page.records.toReversed(), ...records].slice(0, MAX_LISTED),
@@ -77,33 +64,20 @@ export function LiveRecords({ topic, query }: { topic: string; query: Query }) {
         skipped: page.skipped.reduce((sum, { start, end, gaps }) => sum + countBetween(start, end, gaps), skipped),
       }));
     };
-    source.addEventListener("problem", ({ data }) => {
-      const problem = JSON.parse(data);
-      if (problem.status !== 503) fail(new ApiError(problem.status, problem));
+    setError(undefined);
+    return followStream(recordsPath(topic), {
+      getQuery: () => ({ ...query, from: "end", cursor: cursor.current, limit: MAX_LISTED, maxLag }),
+      onEvent(name, json) {
+        if (name === "problem") {
+          const problem = JSON.parse(json);
+          return onLost(new ApiError(problem.status, problem));
+        }
+        keepPause("live");
+        if (name === "message") takePage(JSON.parse(json));
+      },
+      onLost,
     });
-    let timer: number | undefined;
-    const retry = () => {
-      timer = window.setTimeout(() => setAttempt((count) => count + 1), RETRY_MS);
-    };
-    source.onerror = () => {
-      keepPause("connecting");
-      if (source.readyState !== EventSource.CLOSED) return;
-      // An EventSource does not show why it was rejected, so the request is repeated with fetch to get the error.
-      fetchApi(recordsPath(topic), { query: asked }).then(
-        () => {
-          // The broker may have become ready between the two requests.
-          if (wasRejected.current) return fail(new Error("the broker rejected the stream"));
-          wasRejected.current = true;
-          retry();
-        },
-        (reason: ApiError) => (PASSING_STATUSES.includes(reason.status) ? retry() : fail(reason)),
-      );
-    };
-    return () => {
-      source.close();
-      clearTimeout(timer);
-    };
-  }, [isOn, isHidden, attempt]);
+  }, [isOn, isHidden]);
 
   const { records, received, skipped } = seen;
 

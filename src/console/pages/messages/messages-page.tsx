@@ -12,7 +12,7 @@ import { ChosenDecoders, useChosenDecoders } from "./decoder-choices.tsx";
 import { ExportDialog } from "./export-dialog.tsx";
 import { LiveRecords } from "./live-records.tsx";
 import { OneRecord } from "./one-record.tsx";
-import { KeyDeletion } from "./record-list.tsx";
+import { KeyDeletion, Refresh } from "./record-list.tsx";
 import { toSearchQuery } from "./search-bar.tsx";
 import { StoredRecords } from "./stored-records.tsx";
 import { ImportDialog } from "./write/import-dialog.tsx";
@@ -118,15 +118,17 @@ function Messages({ detail }: { detail: TopicDetail }) {
             )}
             {allowed.read && view.view === "live" && <LiveRecords key={key} topic={name} query={query} />}
             {allowed.read && isList && view.view !== "live" && (
-              <StoredRecords
-                key={key + round}
-                topic={name}
-                query={query}
-                partitions={partitions}
-                onRefresh={refresh}
-                onChange={(changes) => change(changes, true)}
-                firstStep={isNarrow && produceButton("primary")}
-              />
+              <Refresh.Provider value={refresh}>
+                <StoredRecords
+                  key={key + round}
+                  topic={name}
+                  query={query}
+                  partitions={partitions}
+                  onRefresh={refresh}
+                  onChange={(changes) => change(changes, true)}
+                  firstStep={isNarrow && produceButton("primary")}
+                />
+              </Refresh.Provider>
             )}
           </Card>
           {dialog === "produce" && (

@@ -18,6 +18,9 @@ import { ResendDialog } from "./write/resend-dialog.tsx";
  */
 export const KeyDeletion = createContext<((key: Uint8Array) => void) | undefined>(undefined);
 
+/** A context with the function that reloads the list, after a record was written to its topic. */
+export const Refresh = createContext(() => {});
+
 /** The size from which a key, such as a UUID, gets a wider column. */
 const LONG_KEY_BYTES = 16;
 
@@ -26,6 +29,7 @@ export function RecordList({ topic, records, isOpen = false }: { topic: string; 
   // The record that the dialog "Edit and resend" is showing. This state belongs to the list and not to the record's row, because a live
   // list soon drops the row, which would close the dialog.
   const [resent, setResent] = useState<TopicRecord>();
+  const refresh = useContext(Refresh);
   const offsetDigits = records.reduce((most, { offset }) => Math.max(most, offset.length), 0);
   const isInternal = records.some(({ decodedKey }) => decodedKey?.type === "INTERNAL");
   const hasLongKeys = records.some(({ key, decodedKey }) => (decodedKey?.json?.length ?? key?.bytes ?? 0) >= LONG_KEY_BYTES);
@@ -53,7 +57,15 @@ export function RecordList({ topic, records, isOpen = false }: { topic: string; 
           ))}
         </ul>
       </div>
-      {resent && <ResendDialog topic={topic} record={resent} columns={columns} onClose={() => setResent(undefined)} />}
+      {resent && (
+        <ResendDialog
+          topic={topic}
+          record={resent}
+          columns={columns}
+          onSent={(target) => target === topic && refresh()}
+          onClose={() => setResent(undefined)}
+        />
+      )}
     </>
   );
 }

@@ -14,6 +14,7 @@ import {
   TextArea,
   TextField,
   toast,
+  trimName,
   UserText,
   useAction,
 } from "../kit/kit.ts";
@@ -123,7 +124,7 @@ export function RegisterDialog({ subject: given, from, onRegistered, onClose }: 
   const change = (changes: Partial<typeof form>) => setForm((old) => ({ ...old, ...changes }));
   // Compatibility problems stay visible while the user edits the form. Any other result is hidden as soon as the form changes.
   const isShown = last !== undefined && (last.form === form || ("problems" in last.outcome && last.outcome.problems.length > 0));
-  const subject = from === undefined ? form.subject.trim() : form.subject;
+  const subject = from === undefined ? trimName(form.subject) : form.subject;
   const isFilled = subject !== "" && form.text.trim() !== "";
 
   const send = <Answer,>(root: string) =>

@@ -1,6 +1,8 @@
 /** The dialog that creates a topic. A field that is left empty gets the broker's default. */
+
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import { findUnit, parseAmount } from "../../../base/units.ts";
+import { findMissingPolicy } from "../../../config/topics/cleanup-policy.ts";
 import type { CreatedTopic, NewTopic, SettingKinds } from "../../api/topics/topic-schemas.ts";
 import { api, Button, explainPrefix, FormDialog, Select, TextField, topicUrl, toStoredName, useApi, useNavigate } from "../kit/kit.ts";
 import { type FieldErrors, invalidField, useFieldErrors } from "./field-errors.ts";
@@ -125,15 +127,16 @@ export function CreateTopicDialog({ onClose }: { onClose: () => void }) {
   const [policy, setPolicy] = useState("");
   const [amounts, setAmounts] = useState<Amount[]>(AMOUNTS.map((field) => ({ ...field, amount: "" })));
   const [others, setOthers] = useState<Other[]>([]);
+  const usedAmounts = amounts.filter(({ setting }) => policy === "" || findMissingPolicy(setting, policy) === undefined);
   const errors = useFieldErrors();
   const navigate = useNavigate();
   const otherNames = others.map((other) => other.name.trim());
-  const shownSettings = ["cleanup.policy", ...AMOUNTS.map(({ setting }) => setting), ...otherNames];
+  const shownSettings = ["cleanup.policy", ...usedAmounts.map(({ setting }) => setting), ...otherNames];
   const errorOf = (setting: string) => (otherNames.includes(setting) ? undefined : errors.at(`settings.${setting}`));
   const create = () =>
     errors.submit(["name", "partitions", ...shownSettings.map((setting) => `settings.${setting}`)], async () => {
-      const settings = collectSettings(policy, amounts, others);
-      const body: NewTopic = { name: toStoredName(name.trim()), partitions: partitions === "" ? undefined : Number(partitions), settings };
+      const settings = collectSettings(policy, usedAmounts, others);
+      const body: NewTopic = { name: toStoredName(name), partitions: partitions === "" ? undefined : Number(partitions), settings };
       reportDone(`Created topic ${body.name}`, await api<CreatedTopic>("/topics", { body }));
       // The dialog is closed first, so that the browser's Back button leads to the list of topics and not to this form.
       onClose();
@@ -145,7 +148,7 @@ export function CreateTopicDialog({ onClose }: { onClose: () => void }) {
         label="Name"
         value={name}
         onChange={setName}
-        hint={`Letters, digits, dots, underscores and hyphens. ${explainPrefix(name.trim()) ?? ""}`.trim()}
+        hint={`Letters, digits, dots, underscores and hyphens. ${explainPrefix(name) ?? ""}`.trim()}
         error={errors.at("name")}
         required
         mono
@@ -169,11 +172,11 @@ export function CreateTopicDialog({ onClose }: { onClose: () => void }) {
           hint="cleanup.policy"
           error={errorOf("cleanup.policy")}
         />
-        {amounts.map((field, index) => (
+        {usedAmounts.map((field) => (
           <AmountField
             key={field.setting}
             field={field}
-            onChange={(changed) => setAmounts(amounts.with(index, changed))}
+            onChange={(changed) => setAmounts(amounts.with(amounts.indexOf(field), changed))}
             error={errorOf(field.setting)}
           />
         ))}

@@ -57,7 +57,7 @@ function UndeleteDialog({ row, onClose }: DialogProps) {
   const undelete = () =>
     errors.submit(["name"], async () => {
       const body: Undeletion = {
-        name: toStoredName(name.trim()),
+        name: toStoredName(name),
         replace,
         settings: keepsAll ? { "retention.ms": "-1", "retention.bytes": "-1" } : {},
       };
@@ -71,7 +71,7 @@ function UndeleteDialog({ row, onClose }: DialogProps) {
         The topic comes back as it was at {formatTime(row.deletedAtMs)}, with {isRetention ? "its former retention" : "its settings"} and a
         new id. {isRetention ? "Records that were not uploaded by then are missing." : "Groups continue at their committed offsets."}
       </p>
-      <TextField label="Name" hint={explainPrefix(name.trim())} value={name} onChange={setName} error={errors.at("name")} required mono />
+      <TextField label="Name" hint={explainPrefix(name)} value={name} onChange={setName} error={errors.at("name")} required mono />
       <Checkbox label="Turn retention off" value={keepsAll} onChange={setKeepsAll} />
       <Checkbox label="Replace a live topic of this name" value={replace} onChange={setReplace} />
     </FormDialog>

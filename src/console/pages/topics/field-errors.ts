@@ -1,6 +1,6 @@
 /** Shows an error of the HTTP API next to the form field that the error is about. */
 import { useEffect, useState } from "preact/hooks";
-import { ApiError, toSentence, toVisibleText } from "../kit/kit.ts";
+import { ApiError, toSentence, toVisibleText, withoutFieldPaths } from "../kit/kit.ts";
 
 export interface FieldErrors {
   readonly at: (field: string) => string | undefined;
@@ -21,7 +21,9 @@ export function invalidField(field: string, message: string): ApiError {
  * shows that.
  */
 function describeAtField({ field, message, remedy }: ApiError): string {
-  const reason = message.replace(`${field}: `, "").replace(/^[^:]* (was|were) not [^:]*: /, "");
+  const plain = withoutFieldPaths(message, field);
+  const own = message.startsWith(`${field}: `) ? plain.slice(plain.indexOf(": ") + 2) : message.replace(`${field}: `, "");
+  const reason = own.replace(/^[^:]* (was|were) not [^:]*: /, "");
   return [reason, remedy].flatMap((text) => (text ? [toSentence(toVisibleText(text))] : [])).join(" ");
 }
 

@@ -48,7 +48,7 @@ export function ForkDialog({ topic, onClose }: Props) {
   const navigate = useNavigate();
   const fork = () =>
     errors.submit(["name", "atMs"], async () => {
-      const body: NewFork = { name: toStoredName(name.trim()), atMs: moment === "now" ? undefined : new Date(time).getTime() };
+      const body: NewFork = { name: toStoredName(name), atMs: moment === "now" ? undefined : new Date(time).getTime() };
       reportDone(`Forked ${topic.name} as ${body.name}`, await api<CreatedFork>(`${topicUrl(topic.name)}/forks`, { body }));
       navigate(topicUrl(body.name));
     });
@@ -60,7 +60,7 @@ export function ForkDialog({ topic, onClose }: Props) {
       </p>
       <TextField
         label="Name of the fork"
-        hint={explainPrefix(name.trim())}
+        hint={explainPrefix(name)}
         value={name}
         onChange={setName}
         error={errors.at("name")}

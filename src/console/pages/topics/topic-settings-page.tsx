@@ -1,5 +1,7 @@
 /** The console's page for the settings of a topic. Values are always handled as text, so that large numbers are never rounded. */
+
 import { useState } from "preact/hooks";
+import { findMissingPolicy } from "../../../config/topics/cleanup-policy.ts";
 import type {
   ChangedSettings,
   RecordLoss,
@@ -80,7 +82,7 @@ function Documentation({ setting: { documentation, note, hasEffect } }: { settin
       <p class="muted">{withCode(documentation)}</p>
       {note && (
         <p>
-          <b>{hasEffect ? "In Weir:" : "No effect in Weir:"}</b> {withCode(note)}
+          <b>{hasEffect ? "In Weir:" : "No effect:"}</b> {withCode(note)}
         </p>
       )}
     </div>
@@ -93,7 +95,7 @@ const COLUMNS: readonly Column<TopicSetting>[] = [
     cell: (setting) => (
       <details class="topics-setting">
         <summary>
-          <span class="mono">{setting.name}</span> {!setting.hasEffect && <Badge>No effect</Badge>}
+          <span class="mono nowrap">{setting.name}</span> {!setting.hasEffect && <Badge>No effect</Badge>}
         </summary>
         <Documentation setting={setting} />
       </details>
@@ -238,13 +240,18 @@ function RecordLossDialog(props: DialogProps & { value: string | null; loss: Rec
 
 /**
  * Loads a topic's settings. The API lists a `weir.` setting only if it is set. The unset ones are added, so that the user can set them
- * here.
+ * here. A setting that the topic's cleanup policy does not use is marked as having no effect.
  */
 async function loadSettings(path: string, signal: AbortSignal): Promise<TopicSetting[]> {
   const [{ items }, kinds] = await Promise.all([api<TopicSettings>(path, { signal }), api<SettingKinds>("/topic-settings", { signal })]);
   const unset = kinds.items.filter((kind) => !items.some(({ name }) => name === kind.name));
   const all = [...items, ...unset.map((kind) => ({ ...kind, value: null, source: "default", default: null }))];
-  return all.sort((left, right) => (left.name < right.name ? -1 : 1));
+  const policy = items.find(({ name }) => name === "cleanup.policy")?.value;
+  const applyPolicy = (setting: TopicSetting): TopicSetting => {
+    const missing = setting.hasEffect ? findMissingPolicy(setting.name, policy) : undefined;
+    return missing === undefined ? setting : { ...setting, hasEffect: false, note: `It needs \`${missing}\` in \`cleanup.policy\`.` };
+  };
+  return all.map(applyPolicy).sort((left, right) => (left.name < right.name ? -1 : 1));
 }
 
 function Settings({ topic }: { topic: TopicDetail }) {

@@ -1,5 +1,12 @@
 import { expect, test } from "bun:test";
-import { formatBytes, formatDuration, formatInteger, formatTime, toSentence } from "../../../../src/console/pages/kit/format.ts";
+import {
+  formatBytes,
+  formatDuration,
+  formatInteger,
+  formatTime,
+  toSentence,
+  withoutFieldPaths,
+} from "../../../../src/console/pages/kit/format.ts";
 import { groupUrl } from "../../../../src/console/pages/kit/urls.ts";
 
 test("a 64-bit integer keeps every digit", () => {
@@ -37,4 +44,13 @@ test("a message becomes a sentence, but a setting keeps its case", () => {
 test("a group's id survives the normalization of a URL", () => {
   const paths = ["..", "~a", "a/b?%"].map((id) => new URL(groupUrl(id), "http://localhost").pathname);
   expect(paths).toEqual(["/groups/~..", "/groups/~~a", "/groups/a%2Fb%3F%25"]);
+});
+
+test.each([
+  ["values.consumer_byte_rate: it must be at least 1", "values.consumer_byte_rate", "consumer byte rate: it must be at least 1"],
+  ["topics.0.partitions.1: too high; to.timeMs: too low", "topics.0.partitions.1", "partitions: too high; time ms: too low"],
+  ["settings.retention.ms: it is no number", "settings.retention.ms", "retention.ms: it is no number"],
+  ["my_topic: it exists", "name", "my_topic: it exists"],
+])("the field paths of %p are put into words", (message, field, expected) => {
+  expect(withoutFieldPaths(message, field)).toBe(expected);
 });

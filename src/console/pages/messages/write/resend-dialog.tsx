@@ -47,6 +47,8 @@ interface ResendProps {
   topic: string;
   record: TopicRecord;
   columns: Columns;
+  /** Called with the topic that has stored the copy. */
+  onSent: (topic: string) => void;
   onClose: () => void;
 }
 
@@ -97,7 +99,7 @@ type OldHeader = HeaderDraft & { readonly isKept: boolean };
 const open = (part: Part | undefined, column: Column, subject?: string) =>
   openDraft(part, part ? pickDecoder(part, column) : "text", subject);
 
-function ResendForm({ topic, record, columns, proposal, onClose }: ResendProps & { proposal: Proposal }) {
+function ResendForm({ topic, record, columns, proposal, onSent, onClose }: ResendProps & { proposal: Proposal }) {
   const openPart = (name: PartName) => () => open(tryGetPart(record, name), columns[name], `${topic}-${name}`);
   const [key, setKey] = useState(openPart("key"));
   const [value, setValue] = useState(openPart("value"));
@@ -121,13 +123,16 @@ function ResendForm({ topic, record, columns, proposal, onClose }: ResendProps &
   const { send, refusal, errorOf } = useSend(["topic", "partition", "key", "value", "headers"]);
   // Without an edit of plain data, the topic's schemas must not change any byte.
   const schema = [key, value].some((draft) => !isUnchanged(draft) && draft.format === "text");
-  const resend = () =>
-    send(target, { partition, schema }, () => {
+  const resend = async () => {
+    const isSent = await send(target, { partition, schema }, () => {
       if (!isTopicName(target))
         throw new DraftError("topic", "the name of a topic has only letters, digits, dots, hyphens and underscores");
       const kept = headers.filter(({ name, isKept }) => isKept && !outdated.includes(name));
       return toRequest(key, value, [...kept, ...parseHeaders(newHeaders)]);
     });
+    if (isSent) onSent(target);
+    return isSent;
+  };
   const { origin } = proposal;
   const isShareLetter = origin?.writer === "a share group";
   const hasNoCopy = isShareLetter && record.key === null && record.value === null;
