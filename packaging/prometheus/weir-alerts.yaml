@@ -373,7 +373,7 @@ groups:
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }}: the event loop is {{ $value | humanizePercentage }} busy; if cores are idle, set brokers=auto and broker.cores=2"
+          summary: "{{ $labels.instance }}: the event loop is {{ $value | humanizePercentage }} busy; if cores are idle, set brokers=auto"
           runbook: docs/alerts.md#event-loop-busy
 
       - alert: WeirBrokerSaturated

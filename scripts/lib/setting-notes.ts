@@ -3,20 +3,18 @@ import type { SettingName } from "../../src/config/settings.ts";
 
 export const FIRST_SETTINGS: readonly (readonly [SettingName, string])[] = [
   ["object.store", "Always. The bucket and prefix that all brokers share."],
-  ["wal", "Always. It decides [latency, cost and durability](wal.md#choose-a-wal)."],
   ["listeners", "Always. By default, only this machine can connect."],
-  ["peer.listener", "Always. Brokers need a fixed port that the firewall allows."],
   ["http.listener", "Always. Monitoring and load balancers read `/metrics` and `/readyz` there."],
-  ["broker.rack", "If the machines are in several availability zones."],
+  ["zone.subnets", "If the machines are in several availability zones."],
+  ["zone.relay.ports", "To keep [clients in their zones](scaling.md#traffic-between-zones)."],
+  ["brokers", "If a machine has four cores or more."],
+  ["wal", "For a volume, or for machines without disks. It decides [latency, cost and durability](wal.md#choose-a-wal)."],
   ["advertised.listeners", "If clients connect through NAT, a proxy or a load balancer."],
-  ["zone.buckets", "If `wal` has `express:`, or it has `auto:` and `weir cluster cost` says that they pay."],
-  ["cluster.brokers", "If several brokers have the default WAL, or one that is only on a device or in a file."],
+  ["cluster.brokers", "If several brokers without `zone.subnets` have the default WAL, or one that is only on a device or in a file."],
   ["num.partitions", "If new topics should have more than one partition by default."],
   ["log.retention.hours", "If records should stay for more or less than a week by default."],
   ["ssl.keystore.location", "For [TLS](security.md#tls)."],
-  ["sasl.enabled.mechanisms", "To [authenticate clients](security.md)."],
-  ["authorizer.class.name", "To enforce [ACLs](security.md#acls)."],
-  ["super.users", "With ACLs, so that administrators keep their access."],
+  ["super.users", "To enforce [ACLs](security.md#acls), and to name the administrators."],
 ];
 
 export const ADVANCED_SETTINGS: readonly SettingName[] = [

@@ -63,6 +63,7 @@ import { FirstTopicCreation } from "./start/create-first-topics.ts";
 import { DeviceLock } from "./start/device-lock.ts";
 import { migrateCluster } from "./start/migration.ts";
 import { checkMovedDisk } from "./start/moved-disk.ts";
+import { findLockOut } from "./start/new-authorizer.ts";
 import { refuseOldRelays } from "./start/old-relays.ts";
 import { StartRetry } from "./start/start-retry.ts";
 import { openCluster, probeStore, readOrFormatHeader, reportOtherWals, tryReadHeader } from "./start/start-steps.ts";
@@ -292,6 +293,8 @@ async function prepareRegistration({ config, world }: FirstParts, lock: DeviceLo
   await checkMovedDisk(step, foundDevice);
   await refuseOccupiedMigration(step);
   await refuseOldRelays(step, retry);
+  const lockOut = findLockOut(config, cluster.image);
+  if (lockOut !== undefined) throw lockOut;
   await migrateCluster(step, retry);
   const wasDeviceNeeded = isDeviceNeeded(cluster.image, foundHeader);
   await saveFoundReplicas(step, foundDevice, retry);

@@ -122,7 +122,7 @@ function makeStart(command: Command, finish: Finish): Command {
     .option("--memory", "keep the write-ahead log and the objects in memory; all data is lost when the process ends", false)
     .option(
       "--add-scram <user>",
-      "create a user once in the cluster's life: SCRAM-SHA-512=[name=USER,password-file=FILE]; can be repeated. An existing user is changed only with scram.password.files.follow=true",
+      "create a user once in the cluster's life: SCRAM-SHA-512=[name=USER,password-file=FILE]; can be repeated, and $WEIR_ADD_SCRAM names one more. An existing user is changed only with scram.password.files.follow=true",
       collect,
       [],
     )

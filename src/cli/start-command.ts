@@ -6,6 +6,7 @@
 
 import { existsSync } from "node:fs";
 import { readThreadCpuMs } from "../base/system/boot-clock.ts";
+import { readProcessEnvironment } from "../base/system/process-environment.ts";
 import { SystemClock } from "../base/system/system-clock.ts";
 import { SystemRandom } from "../base/system/system-random.ts";
 import { tryReadFile } from "../base/system/try-read-file.ts";
@@ -200,7 +201,10 @@ function mayHaveWal({ wal }: Config): boolean {
 async function readStart(options: StartOptions): Promise<Omit<LoadedConfig, "users"> & { readonly inheritance: Inheritance }> {
   const { config, warnings, users } = await resolveRack(readBrokerConfig(options));
   const random = new SystemRandom();
-  const named = await Promise.all((options.firstUsers ?? []).map((text) => readFirstUser(text, random)));
+  const ofVariable = readProcessEnvironment().WEIR_ADD_SCRAM;
+  const named = await Promise.all(
+    [...(options.firstUsers ?? []), ...(ofVariable ? [ofVariable] : [])].map((text) => readFirstUser(text, random)),
+  );
   const others = users.filter(({ user }) => !named.some((each) => each.user === user));
   const firstUsers = [...named, ...(await Promise.all(others.map((user) => makeFirstUser(user, random))))];
   return {

@@ -80,7 +80,7 @@ export const PLAIN_ERRORS: Partial<Record<ErrorCodeName, PlainError>> = {
     commandRemedy:
       "try again; `weir cluster` shows an outage, and `weir doctor` on the broker's machine measures its device and its object store",
   },
-  SECURITY_DISABLED: { text: "this cluster has no ACLs", remedy: "set authorizer.class.name on every broker" },
+  SECURITY_DISABLED: { text: "this cluster has no ACLs", remedy: "set super.users or authorizer.class.name on every broker" },
   SASL_AUTHENTICATION_FAILED: { commandRemedy: "check the name and the password, or the token, in --command-config" },
   UNSUPPORTED_SASL_MECHANISM: { commandRemedy: "set sasl.mechanism to one that the listener has" },
   DELEGATION_TOKEN_AUTH_DISABLED: { remedy: "set delegation.token.secret.key on every broker" },

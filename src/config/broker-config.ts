@@ -19,7 +19,8 @@ import type {
 } from "./config.ts";
 import { getDefaultStore, getDefaultWal } from "./default-places.ts";
 import { deriveMemoryDefaults, deriveSizeLimits, PAGE_BYTES, type SizeLimits } from "./limits.ts";
-import { parseHttpListener, parseListeners, parsePeerListener } from "./listeners.ts";
+import { findDefaultPeerListener, parseHttpListener, parseListeners, parsePeerListener } from "./listeners.ts";
+import { getDefaultAuthorizer } from "./security/authorizer-settings.ts";
 import { readConnectSettings } from "./security/connect-settings.ts";
 import { checkConsoleHosts } from "./security/console-access.ts";
 import { readConsoleUrl } from "./security/console-url.ts";
@@ -262,6 +263,8 @@ export class BrokerConfig implements Config {
     if (name === "wal") return getDefaultWal(this);
     if (name === "object.store") return getDefaultStore(this);
     if (name === "cluster.brokers" && parseWalSides(this.get("wal"), this.sourceOf("wal")).remote !== undefined) return "many";
+    if (name === "peer.listener") return findDefaultPeerListener(this);
+    if (name === "authorizer.class.name") return getDefaultAuthorizer(this);
     if (name === "zone.relay") return this.get("zone.relay.ports") === "" ? "none" : "all";
     if (name === "deleted.records.removal.ms") return String(Math.max(Number(setting.default), getNeededRemovalMs(this)));
     const value = setting.default;

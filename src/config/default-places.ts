@@ -7,7 +7,7 @@
 import { dirname, join } from "node:path";
 import { codeOf, mistake } from "../base/trouble.ts";
 import type { Config } from "./config.ts";
-import { deriveQuickStartWalBytes } from "./limits.ts";
+import { DEFAULT_REGION_BYTES, deriveQuickStartWalBytes, REGION_COUNT } from "./limits.ts";
 import type { ConfigFiles } from "./sources/config-files.ts";
 import { parseObjectStore } from "./storage-urls.ts";
 import { type SetValue, splitList } from "./values.ts";
@@ -33,20 +33,38 @@ export const getDefaultStore = (config: Settings): string => `file:${getDefaultP
 
 export function getDefaultWal(config: Settings): string {
   const file = `file:${getDefaultPath(config, "wal")}`;
-  if (config.isSet("object.store")) return spansMachines(config) ? `mirror:${file}?size=4GiB,auto:` : `${file}?size=4GiB`;
+  if (findSignOfMachines(config) !== undefined) {
+    const regionBytes = config.isSet("wal.region.bytes") ? config.getNumber("wal.region.bytes") : DEFAULT_REGION_BYTES;
+    return `mirror:${file}?size=${Math.ceil((REGION_COUNT * regionBytes) / 1024 ** 2)}MiB,auto:`;
+  }
+  if (config.isSet("object.store")) return `${file}?size=4GiB`;
   const sizes = { ringCapacityBytes: config.getNumber("ring.capacity.bytes"), maxFrameBytes: config.getNumber("socket.request.max.bytes") };
   return `${file}?size=${deriveQuickStartWalBytes(sizes) / 1024 ** 2}MiB`;
 }
 
 /**
- * Returns whether the settings are those of a cluster of several machines. `brokers=N` joins other machines without `cluster.brokers=many`.
- * But those then need a bucket, and node ids of their own.
+ * Returns the setting which shows that the cluster has several machines, or undefined. `brokers=N` joins other machines without
+ * `cluster.brokers=many`. But those then need a bucket, and node ids or zones of their own.
  */
-function spansMachines(config: Settings): boolean {
+function findSignOfMachines(config: Settings): "cluster.brokers" | "brokers" | "zone.subnets" | undefined {
+  if (!config.isSet("object.store")) return undefined;
   const { keptIn } = parseObjectStore(config.get("object.store"), "the configuration");
-  if (keptIn === "memory") return false;
-  if (config.getStatic("cluster.brokers") === "many") return true;
-  return keptIn !== "directory" && config.get("brokers") !== "1" && (config.isSet("node.id") || config.isSet("broker.id"));
+  if (keptIn === "memory") return undefined;
+  const shared = config.getStatic("cluster.brokers");
+  if (shared === "many") return "cluster.brokers";
+  if (keptIn === "directory") return undefined;
+  if (config.get("brokers") !== "1" && (config.isSet("node.id") || config.isSet("broker.id"))) return "brokers";
+  return shared === undefined && config.get("zone.subnets") !== "" ? "zone.subnets" : undefined;
+}
+
+/**
+ * A cluster that is described by its subnets is reached by addresses, so its brokers advertise those. This is stored in `values`, because
+ * the brokers of a machine get `cluster.brokers=many` from their supervisor, and could not tell any more. Returns whether it was stored.
+ */
+export function settleAdvertisedHost(values: Map<string, SetValue>, config: Settings): boolean {
+  if (config.isSet("wal") || config.isSet("advertised.host") || findSignOfMachines(config) !== "zone.subnets") return false;
+  values.set("advertised.host", { value: "route", source: "default" });
+  return true;
 }
 
 /**

@@ -228,3 +228,8 @@ export function deriveConnectionLimit(limitBytes: number, hasTls: boolean, descr
  * timeout only wants to start the change, and may treat a timeout as success. So the change goes on even after this wait has timed out.
  */
 export const MIN_DEADLINE_MS = 1_000;
+
+/** With `auto:` or `peer:`, a WAL's device has this many regions. The first is the broker's own WAL, and the others store replicas. */
+export const REGION_COUNT = 4;
+/** The size of a region, if the device has room for it and `wal.region.bytes` is not set. */
+export const DEFAULT_REGION_BYTES = 4 * 1024 ** 3;

@@ -2,9 +2,11 @@
  * Parses and validates `listeners` and `advertised.listeners` as Kafka does, with Kafka's error messages where it has them. It also parses
  * the addresses of the HTTP listeners and of `peer.listener`.
  */
+
+import { formatHostAndPort } from "../base/ip-address.ts";
 import { mistake } from "../base/trouble.ts";
-import type { HostAndPort, ListenerConfig } from "./config.ts";
-import { badValue, splitList } from "./values.ts";
+import type { Config, HostAndPort, ListenerConfig } from "./config.ts";
+import { badValue, isLoopbackHost, splitList } from "./values.ts";
 
 type SecurityProtocol = ListenerConfig["securityProtocol"];
 const SECURITY_PROTOCOLS: readonly SecurityProtocol[] = ["PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL"];
@@ -145,8 +147,20 @@ export function parseHttpListener(key: string, text: string, source: string): Ho
   return place;
 }
 
+/** The distance from the first listener's port to the default port for other brokers. A machine has at most 64 brokers. */
+const PEER_PORT_DISTANCE = 100;
+
+/** Returns the default of `peer.listener` if a firewall may need to know its port. Returns null if any free port will do. */
+export function findDefaultPeerListener(config: Pick<Config, "listeners" | "get">): string | null {
+  const [first] = config.listeners;
+  const isAlone = config.get("cluster.brokers") !== "many" && config.get("brokers") === "1";
+  if (isAlone || first === undefined || first.port === 0 || isLoopbackHost(first.host)) return null;
+  const port = first.port + PEER_PORT_DISTANCE;
+  return port > 65535 ? null : formatHostAndPort(first.host, port);
+}
+
 /**
- * Parses `peer.listener`, the address at which other brokers connect to this one. The default is the host of the first listener and any
+ * Parses `peer.listener`, the address at which other brokers connect to this one. Null stands for the host of the first listener and any
  * free port. Throws Trouble "config-bad-value".
  */
 export function parsePeerListener(text: string | null, source: string, listeners: readonly ListenerConfig[]): HostAndPort {

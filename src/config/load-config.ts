@@ -17,10 +17,10 @@ import {
   listSecurityWarnings,
   warnOfForwardedPorts,
 } from "./config-warnings.ts";
-import { settleLogDirs } from "./default-places.ts";
+import { settleAdvertisedHost, settleLogDirs } from "./default-places.ts";
 import { listLocalDefaults, OPEN_CONSOLE, opensConsole } from "./local-mode.ts";
 import { listMemoryDefaults, MEMORY_SOURCE } from "./memory-mode.ts";
-import { readAuthorizerSettings, refuseMissingAuthorizer } from "./security/authorizer-settings.ts";
+import { readAuthorizerSettings, refuseEmptiedAuthorizer } from "./security/authorizer-settings.ts";
 import { type CompletedSecurity, completeSecurity } from "./security/complete-security.ts";
 import type { ImageUser } from "./security/image-variables.ts";
 import { checkJaasEntries, IDLE_JAAS_WARNING } from "./security/jaas-settings.ts";
@@ -165,13 +165,15 @@ function build(input: ConfigInput, sources: Sources): LoadedConfig {
 
   const { values, withoutEffect } = normaliseAll(given, plan);
   withoutEffect.push(...settleLogDirs(values, world.files));
-  const config = new BrokerConfig(values, input.memoryLimitBytes, input.hostName, input.cores);
+  const configure = (): BrokerConfig => new BrokerConfig(values, input.memoryLimitBytes, input.hostName, input.cores);
+  const first = configure();
+  const config = settleAdvertisedHost(values, first) ? configure() : first;
   const idleEntries = forListeners(() => {
     refuseSecurityVariables(ignored, plan);
     if (plan.hasTls || plan.hasSasl) for (const each of unknown) refuseUnknownSecurityKey(each, plan);
     refuseIgnoredSecurity(given, plan);
     readAuthorizerSettings(config);
-    refuseMissingAuthorizer(config);
+    refuseEmptiedAuthorizer(config);
     refuseLiteralSecrets(providers.literalKeys);
     refuseSeparateClusters(config, [...ignored, ...settings]);
     return checkJaasEntries(values, plan.listSaslListeners(values));

@@ -28,10 +28,16 @@ const CORE_CAPACITY = 250_000_000;
  * reads from the object store load the event loop most (docs/performance.md#throughput-and-cpu-time).
  */
 const USABLE_CORES = 2;
+/**
+ * The load in bytes a second that a machine's network is assumed to carry for each core. A machine cannot read its bandwidth, but clouds
+ * sell it by the core. This is a third of what AWS's network-optimized types sustain (docs/scaling.md#size-the-network).
+ */
+const NETWORK_CAPACITY_PER_CORE = 65_000_000;
 
 /** Returns the load in bytes a second at which the broker counts as full. `cores` is its share of the machine's cores. */
 export function readCapacity(config: Settings, cores: number): number {
-  return readLimit(config, "broker.capacity", Math.round(CORE_CAPACITY * Math.min(USABLE_CORES, cores)));
+  const ofNetwork = config.isSet("machine.capacity") ? Number.POSITIVE_INFINITY : NETWORK_CAPACITY_PER_CORE * cores;
+  return readLimit(config, "broker.capacity", Math.round(Math.min(CORE_CAPACITY * Math.min(USABLE_CORES, cores), ofNetwork)));
 }
 
 /**

@@ -41,7 +41,7 @@ export const KAFKA_MEANINGS: Readonly<Record<string, Meaning>> = {
   ),
   "broker.id": used("Older name of `node.id`. If both are set, they must be equal."),
   "broker.rack": used(
-    "The zone of the broker, which clients see in Metadata. With `auto:`, `peer:` or `express:` in `wal`, the remote replica of its WAL is in another zone. `auto` reads the zone from the metadata service of `cloud`.",
+    "The zone of the broker, which clients see in Metadata. With `auto:`, `peer:` or `express:` in `wal`, the remote replica of its WAL is in another zone. `auto` reads the zone from the metadata service of `cloud`. Default: the zone of this machine's address in `zone.subnets`.",
   ),
   "num.partitions": used("Partitions of a topic that is created without a count."),
   "default.replication.factor": used("How many brokers a new topic lists as replicas. Nothing is copied to them."),
@@ -55,7 +55,7 @@ export const KAFKA_MEANINGS: Readonly<Record<string, Meaning>> = {
   ),
   "delete.topic.enable": used("Whether DeleteTopics is allowed."),
   "authorizer.class.name": used(
-    "Empty: every client may do everything. `org.apache.kafka.metadata.authorizer.StandardAuthorizer`: ACLs decide. `kafka.security.authorizer.AclAuthorizer` and `kafka.security.auth.SimpleAclAuthorizer` mean the same. Any other class stops the start.",
+    "Empty: every client may do everything. `org.apache.kafka.metadata.authorizer.StandardAuthorizer`: ACLs decide. `kafka.security.authorizer.AclAuthorizer` and `kafka.security.auth.SimpleAclAuthorizer` mean the same. Any other class stops the start. Unlike in Kafka, StandardAuthorizer is the default with `super.users` or `allow.everyone.if.no.acl.found=false`.",
   ),
   "message.max.bytes": used(
     'Largest record batch of a topic without its own max.message.bytes. "The largest record batch" in docs/configuration.md gives its limit.',
@@ -158,7 +158,7 @@ export const KAFKA_MEANINGS: Readonly<Record<string, Meaning>> = {
     "Connections that wait to be accepted. The kernel limits it to net.core.somaxconn. Below 1024, all new connections are accepted at once, and their TLS handshakes delay other clients.",
   ),
   "sasl.enabled.mechanisms": used(
-    "The mechanisms of SASL listeners: PLAIN, SCRAM-SHA-256, SCRAM-SHA-512, OAUTHBEARER, GSSAPI (Kerberos). For one listener, use `listener.name.NAME.sasl.enabled.mechanisms`.",
+    "The mechanisms of SASL listeners: PLAIN, SCRAM-SHA-256, SCRAM-SHA-512, OAUTHBEARER, GSSAPI (Kerberos). Without any JAAS entry or file, the default is both kinds of SCRAM. For one listener, use `listener.name.NAME.sasl.enabled.mechanisms`.",
   ),
   "sasl.jaas.config": used(
     'Only as `listener.name.NAME.plain.sasl.jaas.config`: users of PLAIN (`user_NAME="PASSWORD"`) besides those of the cluster. And as `listener.name.NAME.oauthbearer.sasl.jaas.config`: `ssl.truststore.location` and `ssl.truststore.password`, for the certificate of `sasl.oauthbearer.jwks.endpoint.url`. And as `listener.name.NAME.gssapi.sasl.jaas.config`: `keyTab` and `principal` of Krb5LoginModule.',

@@ -26,7 +26,7 @@ export const WEIR_SETTINGS = [
     "wal",
     "string",
     "file:./weir-data/wal?size=4GiB",
-    "The write-ahead log: block:DEVICE (formatted by `weir wal format`), file:PATH?size=4GiB, memory:, bucket: or s3: (the cluster's bucket), the URL of another bucket as in `object.store`, or express: (a bucket of `zone.buckets` in another zone). A mirror adds a remote replica to a device or file: mirror:block:DEVICE,auto: (the cheaper of the next two), mirror:block:DEVICE,peer:, mirror:block:DEVICE,express: or mirror:block:DEVICE,bucket:. If `object.store` is not set either, the default file is created with 416 MiB, or with more if the largest record batch needs that. In a cluster of several machines, the default is a mirror of the file with auto:. See docs/wal.md. Several `brokers` need a device each: block:DEVICE,DEVICE.",
+    "The write-ahead log: block:DEVICE (formatted by `weir wal format`), file:PATH?size=4GiB, memory:, bucket: or s3: (the cluster's bucket), the URL of another bucket as in `object.store`, or express: (a bucket of `zone.buckets` in another zone). A mirror adds a remote replica to a device or file: mirror:block:DEVICE,auto: (the cheaper of the next two), mirror:block:DEVICE,peer:, mirror:block:DEVICE,express: or mirror:block:DEVICE,bucket:. If `object.store` is not set either, the default file is created with 416 MiB, or with more if the largest record batch needs that. In a cluster of several machines, the default is a mirror with auto:, whose new file has four times `wal.region.bytes`, or 16 GiB. See docs/wal.md. Several `brokers` need a device each: block:DEVICE,DEVICE.",
     {},
     "high",
   ),
@@ -238,7 +238,7 @@ export const WEIR_SETTINGS = [
     "advertised.host",
     "string",
     null,
-    "Fills an empty host of the advertised listeners and of `peer.listener`. `hostname`: this machine's host name. `route`: the local address of the route to the bucket or to its proxy, or the host name if the bucket is on loopback. With `object.store=file:` it is the address of the interface with the default route. Any other value is used as the name or address (in the environment, as `WEIR_ADVERTISED_HOST` only). Default: `route` with `wal=s3:` or `wal=mirror:`, otherwise `hostname`.",
+    "Fills an empty host of the advertised listeners and of `peer.listener`. `hostname`: this machine's host name. `route`: the local address of the route to the bucket or to its proxy, or the host name if the bucket is on loopback. With `object.store=file:` it is the address of the interface with the default route. Any other value is used as the name or address (in the environment, as `WEIR_ADVERTISED_HOST` only). Default: `route` with `wal=s3:` or `wal=mirror:`, or if only `zone.subnets` says that the cluster has several machines. Otherwise `hostname`.",
     {},
     "high",
   ),
@@ -253,7 +253,7 @@ export const WEIR_SETTINGS = [
     "peer.listener",
     "string",
     null,
-    "HOST:PORT at which the other brokers of the cluster reach this one. They use TLS with certificates that the brokers make themselves. Default: the host of the first listener, and any free port. If the host is empty, other brokers connect to `advertised.host` if that is set, and otherwise to the host of the first advertised listener.",
+    "HOST:PORT at which the other brokers of the cluster reach this one. They use TLS with certificates that the brokers make themselves. Default: the host of the first listener, and its port plus 100, such as 9192. On loopback, and for a broker that is alone, it is any free port. If the host is empty, other brokers connect to `advertised.host` if that is set, and otherwise to the host of the first advertised listener.",
   ),
   ours(
     "create.topics",
@@ -275,10 +275,7 @@ export const WEIR_SETTINGS = [
     "1",
     "Number of brokers that `weir start` runs on this machine, each as a process of its own (see docs/scaling.md#several-brokers-on-one-machine). `auto`: one for every `broker.cores` cores and 1 GiB of memory, but not more than `wal` names devices. More than one implies `cluster.brokers=many`. Their ports count up, so the ranges of two listeners must not overlap. They divide the memory, the cores and the `machine.*` limits. Any other size that is set applies to each broker.",
   ),
-  ours("broker.cores", "int", "4", "With `brokers=auto`, the CPU cores for each broker. Set 2 to use the whole machine.", {
-    min: 1,
-    max: 1024,
-  }),
+  ours("broker.cores", "int", "2", "With `brokers=auto`, the CPU cores for each broker.", { min: 1, max: 1024 }),
   ours(
     "machine.brokers",
     "int",
@@ -291,7 +288,7 @@ export const WEIR_SETTINGS = [
     "machine.capacity",
     "size",
     null,
-    "The load in bytes a second that this machine's network can carry. Set a third of the bandwidth that the machine sustains. Its brokers divide it, and none counts with more than `broker.capacity`. Default: no limit.",
+    "The load in bytes a second that this machine's network can carry. Set a third of the bandwidth that the machine sustains. Its brokers divide it, and none counts with more than `broker.capacity`. Default: 65000000 for each core, as on AWS's c6in types, or no limit if `broker.capacity` is set.",
     { min: 100_000 },
   ),
   ours("machine.volume.iops", "int", null, "As `wal.volume.iops`, for all brokers of this machine together. They divide it.", {
@@ -450,7 +447,7 @@ export const WEIR_SETTINGS = [
     "super.users",
     "string",
     "",
-    "Principals that no ACL limits, separated by semicolons: User:admin;User:operator. A setting of Kafka's StandardAuthorizer.",
+    "Principals that no ACL limits, separated by semicolons: User:admin;User:operator. Setting it turns ACLs on, unless `authorizer.class.name` is written without a value.",
   ),
   ours(
     "allow.everyone.if.no.acl.found",
@@ -508,7 +505,7 @@ export const WEIR_SETTINGS = [
     "broker.capacity",
     "size",
     null,
-    "The load in bytes a second that this broker can handle. The balancer and the metrics for autoscalers compare its load with it. The default is 250000000 for each of the broker's cores, and at most 500000000. It does not consider the network, which `machine.capacity` describes.",
+    "The load in bytes a second that this broker can handle. The balancer and the metrics for autoscalers compare its load with it. The default is its share of `machine.capacity`, but at most 250000000 for each of its cores, and at most 500000000.",
     { min: 100_000 },
   ),
   ours("balance.pin.ms", "long", "86400000", "How long the balancer leaves a partition where an operator has moved it.", {

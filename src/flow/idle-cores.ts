@@ -13,7 +13,7 @@ export interface IdleCoresOptions {
   readonly needsDevices: boolean;
 }
 
-/** The recommended value of `broker.cores`. */
+/** The default of `broker.cores`. */
 const CORES_PER_BROKER = 2;
 /**
  * If a broker's event loop is busy but its process uses fewer cores than this, the loop is waiting for CPU time. More brokers would only
@@ -40,7 +40,7 @@ export class IdleCores {
     if (!(this.#idleCount >= 1)) return undefined;
     const needs = `each needs 1 GiB of memory${this.#options.needsDevices ? " and a device of its own in `wal`" : ""}`;
     const idle = this.#idleCount === 1 ? "1 core is idle" : `${this.#idleCount} cores are idle`;
-    return `${idle}, so set brokers=auto and broker.cores=${CORES_PER_BROKER} to run more brokers on this machine (${needs})`;
+    return `${idle}, so set brokers=auto to run more brokers on this machine (${needs})`;
   }
 
   /** Measures how many CPU cores of the machine are idle. It reads the kernel's counters only while the event loop is busy. */

@@ -25,6 +25,14 @@ const LINK_LOCAL = /^(169\.254\.|fe[89ab])/i;
 /** A UDP socket needs a port to connect to. Nothing is sent to it. */
 const DISCARD_PORT = 9;
 
+/** Lists the addresses at which other machines may reach this one, with the names of their interfaces. IPv4 comes first. */
+export function listInterfaceAddresses(): readonly { readonly name: string; readonly address: string }[] {
+  return Object.entries(networkInterfaces())
+    .flatMap(([name, addresses = []]) => addresses.map((address) => ({ ...address, name })))
+    .filter(({ internal, address }) => !internal && !LINK_LOCAL.test(address))
+    .sort((left, right) => left.family.localeCompare(right.family));
+}
+
 /** The implementation of `Routes` for this machine. It prefers IPv4 to IPv6 everywhere, because more clients can reach it. */
 export class SystemRoutes implements Routes {
   readonly #environment: Environment;
@@ -50,10 +58,7 @@ export class SystemRoutes implements Routes {
   }
 
   tryFindMainAddress(): string | undefined {
-    const usable = Object.entries(networkInterfaces())
-      .flatMap(([name, addresses = []]) => addresses.map((address) => ({ ...address, name })))
-      .filter(({ internal, address }) => !internal && !LINK_LOCAL.test(address))
-      .sort((left, right) => left.family.localeCompare(right.family));
+    const usable = listInterfaceAddresses();
     const onDefaultRoute = listDefaultInterfaces().flatMap((name) => usable.filter((each) => each.name === name));
     return (onDefaultRoute[0] ?? usable[0])?.address;
   }

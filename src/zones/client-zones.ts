@@ -8,10 +8,8 @@
  *
  * The result may be any text that a client sent. Nothing here asks whether that zone has a broker.
  */
-import { assert } from "../base/assert.ts";
-import { isInNetwork, tryParseAddress } from "../base/ip-address.ts";
 import type { Config } from "../config/config.ts";
-import { listenerZoneKey, parseZoneSubnets, type ZoneSubnet } from "../config/zones/zone-settings.ts";
+import { findZoneOf, listenerZoneKey, readZoneSubnets, type ZoneSubnet } from "../config/zones/zone-settings.ts";
 
 export interface ZoneClient {
   readonly clientId: string | null;
@@ -35,9 +33,7 @@ export class ClientZones {
       const zone = config.getStatic(listenerZoneKey(name));
       if (zone !== undefined && zone !== "") this.#ofListeners.set(name, zone);
     }
-    const parsed = parseZoneSubnets(config.get("zone.subnets"));
-    assert("subnets" in parsed, "zone.subnets is checked when the settings are read");
-    this.#subnets = parsed.subnets;
+    this.#subnets = readZoneSubnets(config);
   }
 
   /** Returns the client's zone, or undefined if no rule matches. `rack` is the rack id of a Fetch request. */
@@ -53,7 +49,6 @@ export class ClientZones {
   #findByConnection({ listenerName, host }: ZoneClient["connection"]): string | undefined {
     const ofListener = this.#ofListeners.get(listenerName);
     if (ofListener !== undefined || this.#subnets.length === 0) return ofListener;
-    const address = tryParseAddress(host);
-    return address === undefined ? undefined : this.#subnets.find((subnet) => isInNetwork(address, subnet))?.zone;
+    return findZoneOf(host, this.#subnets);
   }
 }

@@ -14,7 +14,7 @@ import { judgeReplica } from "../../cluster/replicas/replica-status.ts";
 import { findLargestRegion } from "../../cluster/sides/possible-holders.ts";
 import { makeStartNoter } from "../../cluster/takeover/start-notes.ts";
 import type { Config } from "../../config/config.ts";
-import { deriveSizeLimits } from "../../config/limits.ts";
+import { DEFAULT_REGION_BYTES, deriveSizeLimits, REGION_COUNT } from "../../config/limits.ts";
 import { LiveConfig } from "../../config/live-config.ts";
 import { getTopicValue } from "../../config/topic-settings.ts";
 import { getWalKind, isWalReachable, usesPeers } from "../../config/wal-kinds.ts";
@@ -30,7 +30,7 @@ import { ConfigResourceType } from "../../protocol/config-resource.ts";
 import { formatWal } from "../../storage/wal/open-wal.ts";
 import { eraseReplicas, listRegions, readReplicaHeader } from "../../storage/wal/regions/regions.ts";
 import { WAL_BLOCK_BYTES, type WalDevice } from "../../storage/wal/wal-device.ts";
-import { capacityBlocksOf, hasRemoteSide, REGION_COUNT, type WalHeader } from "../../storage/wal/wal-format.ts";
+import { capacityBlocksOf, hasRemoteSide, type WalHeader } from "../../storage/wal/wal-format.ts";
 import type { World } from "../world.ts";
 import type { DeviceLock } from "./device-lock.ts";
 import type { StartRetry } from "./start-retry.ts";
@@ -44,7 +44,6 @@ export interface RenewalStep {
   readonly header: WalHeader;
 }
 
-const DEFAULT_REGION_BYTES = 4 * 1024 ** 3;
 const BACKOFF = { firstPauseMs: 250, maxPauseMs: 10_000 };
 
 /**

@@ -8,6 +8,7 @@ import { SystemClock } from "../../base/system/system-clock.ts";
 import { ignoreTrouble, keepTrouble, Trouble } from "../../base/trouble.ts";
 import { readDeviceOwners } from "../../broker/search/wal-search.ts";
 import { chooseAdvertisedHost } from "../../broker/start/choose-host.ts";
+import { findLockOut } from "../../broker/start/new-authorizer.ts";
 import { makeSystemWorld } from "../../broker/system-world.ts";
 import type { World } from "../../broker/world.ts";
 import type { BrokerConfig } from "../../config/broker-config.ts";
@@ -71,7 +72,7 @@ export async function runDoctor(options: StartOptions, output: OutputForm): Prom
   );
   rows.push(...ofUser);
   if (resolved instanceof Trouble) rows.push(failedBy("zone", resolved, "set broker.rack"));
-  else if (config.rack !== undefined && config.rack !== loaded.config.rack) rows.push(ok("zone", `broker.rack=auto is ${config.rack}`));
+  else if (config.rack !== undefined && config.rack !== loaded.config.rack) rows.push(ok("zone", `this machine is in ${config.rack}`));
   let step = "the object store";
   const wait = showWait(clock, () => `checking ${step}`);
   const store = await tryStore(config, world);
@@ -91,6 +92,8 @@ export async function runDoctor(options: StartOptions, output: OutputForm): Prom
   const configs = ownConfigs.map(([, own]) => own);
   rows.push(...(await checkRoomForWals(configs, world, rows)));
   rows.push(...store.rows.map((row) => warnOfMemory(row, config.objectStore)));
+  const lockOut = store.image && findLockOut(config, store.image);
+  if (lockOut !== undefined) rows.push(failedBy("authorizer", lockOut, ""));
   step = "buckets and zones";
   if (store.folder !== undefined) rows.push(...(await checkDirectRequests(config, world, store.folder)));
   if (store.clusterId !== undefined) rows.push(...(await checkSideBucket(config, world, store.clusterId)));

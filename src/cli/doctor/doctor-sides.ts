@@ -3,11 +3,13 @@
  * the setting `wal` includes `peer:`, this broker's device is checked too, because it stores the replicas of other brokers. The checks
  * delete their test objects.
  */
+
 import { renderBytes } from "../../base/text/render-bytes.ts";
 import { ignoreTrouble } from "../../base/trouble.ts";
 import { sizeRegions } from "../../broker/start/wal-renewal.ts";
 import type { World } from "../../broker/world.ts";
 import type { Config } from "../../config/config.ts";
+import { REGION_COUNT } from "../../config/limits.ts";
 import { readVolumeLimits, readVolumeTotal } from "../../config/machine-share.ts";
 import { findSideStore } from "../../config/storage-urls.ts";
 import { getWalKind, usesPeers } from "../../config/wal-kinds.ts";
@@ -18,7 +20,6 @@ import { deleteAll, listWholeFolder, type ObjectStore } from "../../objectstore/
 import { ScopedStore } from "../../objectstore/scoped-store.ts";
 import { openNativeWalDevice } from "../../storage/wal/native-wal-device.ts";
 import { CLUSTER_STORE } from "../../storage/wal/sides/wal-side.ts";
-import { REGION_COUNT } from "../../storage/wal/wal-format.ts";
 import { checkConditionalWrites, inTime, nameWrites } from "./doctor-checks.ts";
 import { checkBucketKey } from "./doctor-encryption.ts";
 import { type Check, failed, failedBy, ok, unknown, warning } from "./doctor-rows.ts";

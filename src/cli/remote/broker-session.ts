@@ -92,7 +92,7 @@ export function readSettingsOf(
   return settings;
 }
 
-function readSubcommandSettings(given: BrokerFlags, use: RegistryUse | undefined, ownKeys?: readonly string[]): ClientSettings {
+export function readSubcommandSettings(given: BrokerFlags, use: RegistryUse | undefined, ownKeys?: readonly string[]): ClientSettings {
   const flags = { ...given, commandConfig: given.commandConfig ?? (readProcessEnvironment().WEIR_COMMAND_CONFIG || undefined) };
   const option = flags.commandConfig === given.commandConfig ? "--command-config" : "WEIR_COMMAND_CONFIG";
   const request = use && { option: "--schema-registry", url: flags.schemaRegistry, acceptsFileUrl: use !== "by-option" };

@@ -305,7 +305,11 @@ export function addClusterSubcommands(program: Command, run: Run): void {
     cluster.command("describe", { isDefault: true }).description("show brokers, features, health and what needs attention (the default)"),
   ).action((flags: BrokerFlags) => run(flags, async (session) => (await import("./cluster-command.ts")).describeCluster(session)));
   addRemote(cluster, "brokers", "show state, partitions and WAL of each broker, and which failures the WAL survives")
-    .option("--wide", "add the columns BUSY (of each event loop) and RELAYS; later releases may add more columns", false)
+    .option(
+      "--wide",
+      "also show where each WAL is and why, and SINCE, COMMIT, BUSY (of each event loop) and RELAYS; later releases may add more columns",
+      false,
+    )
     .option("--by-machine", "list the brokers of each machine together, after a first column MACHINE", false)
     .action((flags: BrokerFlags & BrokersOptions) =>
       run(flags, async (session) => (await import("./cluster-command.ts")).listBrokers(session, flags)),

@@ -20,7 +20,7 @@ import type { BrokerSession } from "./broker-session.ts";
 import { readFailingNote } from "./clients/client-notes.ts";
 import { readFeatureLevels, renderFeatureLevels } from "./features-command.ts";
 import { renderAttention } from "./render-attention.ts";
-import { renderWalCells, WAL_COLUMNS } from "./wal-cells.ts";
+import { renderWalCells } from "./wal-cells.ts";
 
 /**
  * Runs `weir cluster`. If the broker reports that it can reach neither the object store nor another broker, the command prints what that
@@ -110,6 +110,11 @@ export interface BrokersOptions {
   readonly byMachine: boolean;
 }
 
+const FIRST_COLUMNS = ["broker", "address", "rack", "partitions", "state"] as const;
+/** These fit 120 columns. The note is last, so that a long one widens only its own line. */
+const NARROW_COLUMNS = ["sides", "survives", "version", "note"] as const;
+const WIDE_COLUMNS = ["wal", "since", "sides", "survives", "note", "version", "commit", "busy", "relays"] as const;
+
 /**
  * Runs `weir cluster brokers`, which prints a row for each broker. For servers that report no WALs, such as Apache Kafka, the WAL columns
  * show dashes.
@@ -142,26 +147,27 @@ export async function listBrokers({ client, output, print }: BrokerSession, { wi
   });
   if (output === "json") await print(renderJson(rows));
   else {
-    const cells = rows.map(({ id, host, port, rack, partitions, state, wal, since, version, commit, ...row }) => {
-      const address = host === null || port === null ? null : formatPlace({ host, port });
-      const busy = row.busyShare === null ? null : `${Math.round(row.busyShare * 100)}%`;
-      return [
-        ...(byMachine ? [row.machine] : []),
-        id,
-        address,
-        rack,
-        partitions,
-        row.hasFailed ? "failed" : state,
-        wal,
-        since,
-        ...renderWalCells({ id, ...row }),
-        version,
-        commit,
-        ...(isWide ? [busy, renderRelays(row.relays)] : []),
-      ];
+    const lines = rows.map((row) => {
+      const { host, port, busyShare } = row;
+      return {
+        machine: row.machine,
+        broker: row.id,
+        address: host === null || port === null ? null : formatPlace({ host, port }),
+        rack: row.rack,
+        partitions: row.partitions,
+        state: row.hasFailed ? "failed" : row.state,
+        wal: row.wal,
+        since: row.since,
+        ...renderWalCells(row, isWide),
+        version: row.version,
+        commit: row.commit,
+        busy: busyShare === null ? null : `${Math.round(busyShare * 100)}%`,
+        relays: renderRelays(row.relays),
+      };
     });
-    const columns = ["broker", "address", "rack", "partitions", "state", "wal", "since", ...WAL_COLUMNS, "version", "commit"];
-    await print(renderTable([...(byMachine ? ["machine"] : []), ...columns, ...(isWide ? ["busy", "relays"] : [])], cells));
+    const columns = [...(byMachine ? (["machine"] as const) : []), ...FIRST_COLUMNS, ...(isWide ? WIDE_COLUMNS : NARROW_COLUMNS)];
+    const cells = lines.map((line) => columns.map((column) => line[column]));
+    await print(renderTable(columns, cells));
     const recent = judgeFailures(failures, reports);
     // The failures go to stderr, because scripts read every line of stdout as a broker.
     if (recent.length > 0) writeLine(2, `\nFailures of the last day:\n${renderAttention(recent)}`);

@@ -4,7 +4,6 @@ import type { Takeover } from "../../protocol/report-schemas.ts";
 import { tryWordWait } from "../../protocol/waits/wal-wait-texts.ts";
 import type { Cell } from "../output.ts";
 
-export const WAL_COLUMNS = ["sides", "survives", "note"] as const;
 const MARK_NOTES: Readonly<Record<string, string>> = {
   operator: "kept empty",
   notice: "avoided after a cloud termination notice",
@@ -15,8 +14,11 @@ const MARK_NOTES: Readonly<Record<string, string>> = {
   keyless: "keyless: it has no keys for OAUTHBEARER",
 };
 
-/** Returns the cells for `WAL_COLUMNS`. They are empty for Apache Kafka. */
-export function renderWalCells(report: Partial<WalReport> & Pick<BrokerReportFields, "id" | "marks">): readonly Cell[] {
+/** The cells are empty for Apache Kafka. Unless `isWide`, they leave out what a healthy broker need not tell. */
+export function renderWalCells(
+  report: Partial<WalReport> & Pick<BrokerReportFields, "id" | "marks">,
+  isWide: boolean,
+): Readonly<Record<"sides" | "survives" | "note", Cell>> {
   const { id, sides = [], survives, caveat, degraded, reason, obstacle, takeover, waiting = [], marks } = report;
   const notes = [
     ...marks.map((mark) => MARK_NOTES[mark] ?? mark),
@@ -24,15 +26,17 @@ export function renderWalCells(report: Partial<WalReport> & Pick<BrokerReportFie
     ...waiting.map((wal) => renderWaiting(id, wal)),
     ...(degraded ? [`degraded: ${degraded}`] : []),
     ...(caveat ? [caveat] : []),
-    ...(obstacle ? [obstacle] : reason ? [`auto: ${reason}`] : []),
+    ...(obstacle ? [obstacle] : reason && isWide ? [`auto: ${reason}`] : []),
   ];
-  return [sides.map(renderSide).join(" + "), survives?.replace("-", " "), notes.join("; ")];
+  return { sides: sides.map(isWide ? renderSide : nameSide).join(" + "), survives: survives?.replace("-", " "), note: notes.join("; ") };
 }
 
 function renderWaiting(nodeId: number, { walId, partitions, wait }: WaitingWal): string {
   const note = tryWordWait(wait, { nodeId, walId })?.note;
   return `${partitions === 1 ? "1 partition waits" : `${partitions} partitions wait`} for WAL ${walId}${note ? `: ${note}` : ""}`;
 }
+
+const nameSide = (side: SideReport): string => (side.kind === "peer" ? `broker ${side.holder}` : side.kind);
 
 function renderSide(side: SideReport): string {
   if (side.kind === "device") return "device";

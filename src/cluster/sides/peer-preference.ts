@@ -6,9 +6,11 @@
  * the next worst, because they often have the same problem. For example, the brokers of a spot instance may notice its termination warning
  * up to a second apart.
  */
+
 import { assert } from "../../base/assert.ts";
 import type { Clock } from "../../base/clock.ts";
 import type { Trouble } from "../../base/trouble.ts";
+import { REGION_COUNT } from "../../config/limits.ts";
 import { hasMark } from "../../metadata/balance/marks.ts";
 import { isServing, listServing } from "../../metadata/broker-status.ts";
 import type { BrokerState } from "../../metadata/entities.ts";
@@ -17,7 +19,6 @@ import { groupByMachine, listNeighbours } from "../../metadata/machines.ts";
 import { isInUse, listHeldBy } from "../../metadata/takeovers/remote-wals.ts";
 import { isAnswering, type PeerNetwork, SILENCE_MS } from "../../peer/peer-network.ts";
 import { type SidePlace, tryHolderId } from "../../storage/wal/sides/wal-side.ts";
-import { REGION_COUNT } from "../../storage/wal/wal-format.ts";
 import { SLOW_WRITE } from "../load/volume-watch.ts";
 import { REPLICA_FAILURES } from "../replicas/replicas.ts";
 import { FailureSeries } from "./failure-series.ts";

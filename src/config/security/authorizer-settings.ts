@@ -46,17 +46,16 @@ export function readAuthorizerSettings(config: Pick<Config, "get" | "getBoolean"
 /** Returns the names of the OAuth token claims that list the user's groups, from `authorizer.groups.claims`. */
 export const listGroupClaims = (config: Pick<Config, "getList">): readonly string[] => config.getList(GROUP_CLAIMS);
 
-/**
- * Throws Trouble "config-bad-value" if the settings ask for restrictions, but no authorizer would apply them. An empty
- * `authorizer.class.name` says that this is meant, unless a config provider has returned it.
- */
-export function refuseMissingAuthorizer(config: Pick<Config, "get" | "getStatic" | "isIndirect">): void {
-  const className = config.getStatic(CLASS_NAME);
+/** Returns the default of `authorizer.class.name`. Without an authorizer, settings that ask for restrictions would restrict nobody. */
+export function getDefaultAuthorizer(config: Pick<Config, "get" | "getStatic">): string {
+  return config.get(SUPER_USERS) !== "" || config.getStatic(ALLOW_EVERYONE) === "false" ? STANDARD_AUTHORIZER : "";
+}
+
+/** Throws Trouble "config-bad-value" if a config provider has turned the authorizer off. Only the operator's own empty value means that. */
+export function refuseEmptiedAuthorizer(config: Pick<Config, "getStatic" | "isIndirect">): void {
+  if (config.getStatic(CLASS_NAME) !== "" || !config.isIndirect(CLASS_NAME)) return;
   const remedy = `set ${CLASS_NAME}=${STANDARD_AUTHORIZER}; if every client is meant to have full access, write ${CLASS_NAME}= without a value`;
-  if (className === "" && config.isIndirect(CLASS_NAME)) throw refuse(`a config provider returned an empty ${CLASS_NAME}`, remedy);
-  const asking = config.get(SUPER_USERS) !== "" ? SUPER_USERS : config.getStatic(ALLOW_EVERYONE) === "false" ? ALLOW_EVERYONE : undefined;
-  if (className === undefined && asking !== undefined)
-    throw refuse(`${asking} is set without an authorizer, so every client could do everything`, remedy);
+  throw refuse(`a config provider returned an empty ${CLASS_NAME}`, remedy);
 }
 
 /** Parses `super.users`. Its entries are separated by semicolons, because distinguished names contain commas. */

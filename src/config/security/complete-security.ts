@@ -11,6 +11,8 @@ import { JAAS_PROPERTY, JaasFile, readSystemProperties, type SystemProperties } 
 import type { ListenerPlan } from "./listener-plan.ts";
 import { ignoredSecurity } from "./security-settings.ts";
 
+const MECHANISMS = "sasl.enabled.mechanisms";
+
 export interface CompletedSecurity {
   readonly usedVariables: ReadonlySet<string>;
   readonly users: readonly ImageUser[];
@@ -44,9 +46,12 @@ export function completeSecurity(
     return { usedVariables: new Set([...image.used, ...names]), users: [], warnings };
   }
   image.addMechanisms();
+  const location = properties.get(JAAS_PROPERTY) ?? image.findJaasFile();
+  // Kafka's default, GSSAPI, cannot work without JAAS. SCRAM can, because its users are stored in the cluster.
+  if (!given.has(MECHANISMS) && location === undefined && !given.keys().some((key) => key.endsWith("sasl.jaas.config")))
+    given.set(MECHANISMS, { value: "SCRAM-SHA-256,SCRAM-SHA-512", source: "default" });
   const listeners = plan.listSaslListeners(given);
   if (listeners.some(({ mechanisms }) => mechanisms.includes("gssapi"))) refuseRealmProperty(properties);
-  const location = properties.get(JAAS_PROPERTY) ?? image.findJaasFile();
   const names = location === undefined ? [] : addJaasFile(given, listeners, () => new JaasFile(location, properties, files));
   return { users: image.addUsers(listeners), usedVariables: image.used, warnings: [{ message: IDLE_JAAS_WARNING, names }] };
 }

@@ -1,5 +1,8 @@
 /** The settings that say in which zone a client is: `zone.subnets` and `listener.name.NAME.zone`. */
+
+import { assert } from "../../base/assert.ts";
 import { type IpNetwork, isInNetwork, parseNetwork, tryParseAddress } from "../../base/ip-address.ts";
+import type { Config } from "../config.ts";
 import type { Setting } from "../setting.ts";
 import { splitList } from "../values.ts";
 
@@ -43,6 +46,19 @@ export function parseZoneSubnets(text: string): { readonly subnets: readonly Zon
     subnets.push({ zone, ...network });
   }
   return { subnets: subnets.sort((a, b) => b.prefixBits - a.prefixBits) };
+}
+
+/** Returns the zone of an IP address. `subnets` are those of `parseZoneSubnets`. */
+export function findZoneOf(host: string, subnets: readonly ZoneSubnet[]): string | undefined {
+  const address = tryParseAddress(host);
+  return address === undefined ? undefined : subnets.find((subnet) => isInNetwork(address, subnet))?.zone;
+}
+
+/** Returns the subnets of a configuration that has been checked. */
+export function readZoneSubnets(config: Pick<Config, "get">): readonly ZoneSubnet[] {
+  const parsed = parseZoneSubnets(config.get("zone.subnets"));
+  assert("subnets" in parsed, "zone.subnets is checked when the settings are read");
+  return parsed.subnets;
 }
 
 /** Parses a network in CIDR notation. It also accepts a single address, and an IPv4 network in IPv4-mapped IPv6 form. */

@@ -94,8 +94,6 @@ export const WAL_FORMAT_VERSION = 1;
 export const SIDES_HEADER_VERSION = 2;
 export const HEADER_COPIES = 2;
 export const DATA_START_BLOCK = 16;
-/** A device that stores replicas of other brokers' WALs is divided into this many parts (regions). The first holds the device's own WAL. */
-export const REGION_COUNT = 4;
 /** A device is too small to be a WAL if its data area would have fewer blocks of 4 KiB than this. */
 export const MIN_CAPACITY_BLOCKS = 64;
 export const COMMIT_HEADER_BYTES = 80;

@@ -23,7 +23,7 @@ export const JAVA_LOGIN = [
   `sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required username="${LOGIN.user}" password="${LOGIN.password}";`,
 ];
 
-/** Those of docs/production.md, step 4. */
+/** Those of docs/production.md, step 4. Its derived defaults are written out, so that earlier releases run with the same values. */
 export const PRODUCTION: Settings = {
   "zone.relay.ports": RELAY_PORTS,
   "machine.capacity": "130000000",

@@ -29,6 +29,7 @@ const SYSTEMCTL = `#!/bin/sh -e
 unit() { sed -n "s/^$1=-\\?//p" ${FILES}/weir.service; }
 start() {
   cd "$(unit WorkingDirectory)"
+  set -f
   env -i WEIR_CLOUD=none AWS_EC2_METADATA_DISABLED=true $(cat "$(unit EnvironmentFile)") setpriv --reuid="$(unit User)" --regid="$(unit Group)" --clear-groups $(unit ExecStart) \\
     >> ${DISK}/journal 2>&1 < /dev/null &
   echo $! > /run/weir.pid
@@ -50,7 +51,7 @@ backup() {
     >> ${DISK}/journal 2>&1 < /dev/null || { tail ${DISK}/journal; exit 1; }
 }
 case "$*" in
-  "enable --now weir-backup.timer") [ -e ${FILES}/weir-backup.timer ] ;;
+  "enable --now weir-backup.timer weir-backup") [ -e ${FILES}/weir-backup.timer ]; backup ;;
   "start weir-backup") backup ;;
   "enable --now weir" | "start weir") start ;;
   "disable --now weir" | "stop weir") stop ;;

@@ -3,9 +3,9 @@
  *
  * | The page has | The test has |
  * | --- | --- |
- * | addresses, zones, buckets, keys, and a WAL of 16 GiB | `toTyped` |
+ * | addresses, buckets and keys | `toTyped` |
  * | a subnet for each zone | one network, so a zone's subnet is the addresses of its machines |
- * | `broker.cores=2` | a value that gives each machine at least two brokers, whatever its cores |
+ * | the default sizes | variables that give each machine at least two brokers, whatever its cores, and WAL files of 1 GiB |
  * | `apt-get`, `scp` and `systemctl` | the stand-ins of `empty-machine.ts` |
  * | a power-off, and a start in the cloud's console | a crash of the host, and a boot with its disk |
  */
@@ -16,7 +16,6 @@ import { join } from "node:path";
 import { tryReadFile } from "../../../src/base/system/try-read-file.ts";
 import { readCoreLimit } from "../../../src/config/memory-limit.ts";
 import { BUCKET_ENVIRONMENT } from "../../chaos/hosts/bucket.ts";
-import { Host } from "../../chaos/hosts/host.ts";
 import { type Hosts, whyNoHosts } from "../../chaos/hosts/hosts.ts";
 import type { Machine } from "../../chaos/hosts/machine.ts";
 import { hasTool, mustRunTool } from "../../support/tools.ts";
@@ -56,7 +55,7 @@ export function readSteps(page: string): Step[] {
 
 /** What the page tells the reader to type if the output of a block is not yet as promised. Undefined: it must be so at once. */
 function findRepetition(script: string): string | undefined {
-  if (/^weir cluster [^\n]*$/.test(script) || script === COUNT_SCRAPED) return script;
+  if (/^weir cluster\b[^\n]*$/.test(script) || script === COUNT_SCRAPED) return script;
   return script.startsWith("weir restore ") ? `${NEW_POINT}\n${script}` : undefined;
 }
 
@@ -108,7 +107,7 @@ export class Reader implements Disposable {
     const repetition = findRepetition(script);
     const deadline = performance.now() + REPEAT_TIMEOUT_MS;
     for (let text = script; ; text = repetition) {
-      const { exitCode, hasFailed, output } = await terminal.type(this.#toTyped(text, machine));
+      const { exitCode, hasFailed, output } = await terminal.type(this.#toTyped(text));
       this.transcript += `\n${machine.name}$ ${text}\n${output}`;
       const shown = this.#hosts.all.reduce((all, { address }, index) => all.replaceAll(`${address}:`, `${toPageAddress(index)}:`), output);
       const broken = findBroken(promised, shown);
@@ -121,7 +120,7 @@ export class Reader implements Disposable {
     }
   }
 
-  #toTyped(script: string, machine: Machine): string {
+  #toTyped(script: string): string {
     const { all, clients, bucket, fastBuckets } = this.#hosts;
     const [vault] = fastBuckets.values();
     return all
@@ -131,16 +130,14 @@ export class Reader implements Disposable {
         const members = subnet === "1" ? [all[0]!, clients] : [all[Number(subnet) - 1]!];
         return members.map(({ address }) => `${zone}=${address}/32`).join(",");
       })
-      .replace(/s3:\/\/([A-Z-]+)(\S+region=us-east-1)/g, (_, name: string, rest: string) => {
+      .replace(/s3:\/\/([A-Z-]+)(\S+?region=us-east-1)/g, (_, name: string, rest: string) => {
         // A server has one bucket under all names, and the checklist notices that.
         const { endpoint } = name === "BACKUP-BUCKET" ? vault! : bucket;
         return `s3://${name.toLowerCase()}${rest}&endpoint=${endpoint}&pathStyle=true`;
       })
       .replace("=KEY-ID", `=${BUCKET_ENVIRONMENT.AWS_ACCESS_KEY_ID}`)
       .replace("=SECRET-KEY", `=${BUCKET_ENVIRONMENT.AWS_SECRET_ACCESS_KEY}`)
-      .replace("broker.rack=zone-a", `broker.rack=${machine instanceof Host ? machine.zone : ""}`)
-      .replace("broker.cores=2", `broker.cores=${BROKER_CORES}`)
-      .replace("size=16GiB", "size=1GiB");
+      .replace(/^weir doctor /m, `printf '%s\\n' WEIR_BROKER_CORES=${BROKER_CORES} WEIR_WAL_REGION_BYTES=256MiB >> /etc/default/weir\n$&`);
   }
 
   #readJournals(): string {

@@ -1,6 +1,6 @@
 /** `weir user`, judged by the logins of a real client, and what commands show on a terminal. */
 import { afterAll, beforeAll, expect, test } from "bun:test";
-import { writeFileSync } from "node:fs";
+import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { Kafka, logLevel } from "kafkajs";
 import { TemporaryFolder } from "../../support/temporary.ts";
 import { TerminalRun } from "../../support/terminal.ts";
@@ -17,7 +17,6 @@ beforeAll(async () => {
   const file = `${folder.path}/root.password`;
   writeFileSync(file, "root-secret");
   const settings = {
-    "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
     "super.users": "User:root",
     "listener.security.protocol.map": "PLAINTEXT:SASL_PLAINTEXT",
     "sasl.enabled.mechanisms": "SCRAM-SHA-256,SCRAM-SHA-512,PLAIN",
@@ -61,6 +60,33 @@ testWeir("WEIR_COMMAND_CONFIG names the client's settings, unless the option doe
   expect(await list("root.properties")).toMatchObject({ exitCode: 0 });
   expect(await list("absent", asRoot("topic", "list"))).toMatchObject({ exitCode: 0 });
   expect((await list("absent")).stderr).toContain("WEIR_COMMAND_CONFIG");
+});
+
+testWeir("one command gives a new user its roles and its client settings, or changes nothing", async () => {
+  const file = `${folder.path}/shop.properties`;
+  const create = (words: string) => run(["user", "create", "shop", ...words.split(" "), "--client-file", file]);
+  expect(await create("--topic cart")).toMatchObject(ending(2, "add --role"));
+  expect(await create("--role producer --role consumer --topic cart")).toMatchObject(ending(2, "consumer needs --group"));
+  expect(await create("--role producer --role admin --topic cart")).toMatchObject(ending(2, "admin has no --topic"));
+  const words = "--role producer --role consumer --topic cart --group till";
+  const taken = await run(["user", "create", "shop", ...words.split(" "), "--client-file", `${folder.path}/root.properties`]);
+  expect(taken).toMatchObject(ending(2, "EEXIST"));
+  expect([existsSync(file), (await run(["acl", "list", "--principal", "User:shop"])).stdout]).toEqual([
+    false,
+    expect.not.stringContaining("shop"),
+  ]);
+
+  expect(await create(words)).toMatchObject({ exitCode: 0, stdout: "created user shop\n", stderr: "" });
+  expect(readFileSync(file, "utf8")).not.toContain("root");
+  const asShop = (line: string, stdin = "") =>
+    runTool([weirExecutable, ...line.split(" "), "--command-config", file], { stdin, timeoutMs: TIMEOUT_MS });
+  await asShop("topic create cart");
+  await asShop("produce cart", "one\n");
+  expect((await asShop("consume cart --group till --from beginning --until-end")).stdout).toBe("one\n");
+  expect(await asShop("topic create other")).toMatchObject(ending(1, "topic-authorization-failed"));
+  // Such a user may not create others, and the refusal leaves no file.
+  expect((await asShop(`user create eve --client-file ${folder.path}/eve.properties`)).exitCode).toBe(1);
+  expect(existsSync(`${folder.path}/eve.properties`)).toBe(false);
 });
 
 testWeir("a user is created, listed with its role, given a new password and deleted", async () => {

@@ -32,7 +32,7 @@ testIf(hasWeir, weirMissing)(
     expect(await count()).toEqual([3, 9, 0]);
     expect(await describe()).toMatchObject({ planner: 1, mode: "load", brokers: [{ marks: [] }, { marks: [] }, { marks: ["operator"] }] });
     expect(await weir("cluster balance --explain")).toContain("closed: broker 3 receives no partitions: it is kept empty");
-    expect(await weir("cluster brokers")).toMatch(/^ *3 .* kept empty +\S+ +\S+$/m);
+    expect(await weir("cluster brokers")).toMatch(/^ *3 .* kept empty$/m);
     expect(await weir("cluster brokers --wide")).toMatch(/^ *3 .* kept empty +\S+ +\S+ +\d+% +-$/m);
     expect(await first.readMetric("weir_cluster_brokers_wanted")).toBeGreaterThanOrEqual(1);
 

@@ -23,10 +23,14 @@ import { hasTool, repositoryRoot, testIf } from "../../support/tools.ts";
 
 const prometheus = Bun.which("prometheus", { PATH: `${join(repositoryRoot, "build/prometheus/usr/bin")}:${process.env.PATH}` });
 
-/** The numbered steps, with the power cut to which step 8 links. */
+/** The numbered steps, with the access keys and the power cut to which steps 2 and 8 link. */
 function readPath(): string {
-  const [first, last] = readPage("production.md").split(/^## (?:9\. .*|Clients)$/m);
-  return `${first}${readSection("try-on-your-cloud.md", "### In the production cluster")}${last}`;
+  const [first, second, last] = readPage("production.md").split(/^## (?:3\. .*|9\. .*|Clients)$/m);
+  const [keys, powerCut] = [
+    readSection("production.md", "## Without a role"),
+    readSection("try-on-your-cloud.md", "### In the production cluster"),
+  ];
+  return `${first}${keys}\n${second}${powerCut}${last}`;
 }
 
 /** Each broker has the port that the page opens, and a WAL that survives the loss of its zone. */
@@ -34,15 +38,17 @@ async function expectSeveralBrokers(reader: Reader, { all, clients }: Hosts): Pr
   expect(BROKERS_PER_MACHINE).toBeGreaterThan(1);
   const ports = Array.from({ length: BROKERS_PER_MACHINE }, (_, index) => 9092 + index);
   const rows = all.flatMap(({ zone }, index) =>
-    ports.map((port) => `... ${toPageAddress(index)}:${port} ${zone} ... serving ... on broker ... zone ...`),
+    ports.map((port) => `... ${toPageAddress(index)}:${port} ${zone} ... serving device + broker ... zone ...`),
   );
   // The brokers of a machine choose their ids in any order.
-  for (const row of rows) await reader.type(clients, "weir cluster brokers --command-config admin.properties", [row]);
+  for (const row of rows) await reader.type(clients, "weir cluster brokers", [row]);
+  const lines = (await reader.type(clients, "weir cluster brokers")).split("\n").filter((line) => /^BROKER | serving /.test(line));
+  expect(lines.filter((line) => line.length > 120)).toEqual([]);
 }
 
 /** The brokers know the zone of the admin machine from its address, and its records cross zones through a relay. */
 async function expectRelayedClient(reader: Reader, { clients }: Hosts): Promise<void> {
-  const output = await reader.type(clients, "weir cluster cost --output json --command-config admin.properties");
+  const output = await reader.type(clients, "weir cluster cost --output json");
   const { zones }: { zones: ZoneCosts } = JSON.parse(output);
   const { laneBytes, produced, fetched } = zones.topics.find(({ name }) => name === "orders")!;
   expect([produced.unknown, fetched.unknown]).toEqual([0, 0]);
@@ -50,10 +56,23 @@ async function expectRelayedClient(reader: Reader, { clients }: Hosts): Promise<
   for (const { local, crossed, relayed } of [produced, fetched]) expect(local + crossed + relayed).toBeGreaterThan(0);
 }
 
+/** What the page does not set is as safe as if it did. */
+async function expectSafeDefaults(reader: Reader, { all, clients }: Hosts): Promise<void> {
+  const ofShop = "--command-config shop.properties";
+  await reader.type(clients, `! weir topic create salaries ${ofShop}`, ["weir: ... (topic-authorization-failed)"]);
+  await reader.type(clients, "! weir topic list --command-property sasl.mechanism=PLAIN", ["weir: ...PLAIN..."]);
+  await reader.type(clients, "stat -c %a shop.properties", ["600"]);
+  const ports = Array.from({ length: BROKERS_PER_MACHINE }, (_, index) => 9192 + index);
+  for (const port of ports) await reader.type(clients, `bash -c ': < /dev/tcp/${toPageAddress(1)}/${port}'`);
+  // A command finds the service's WAL from another folder.
+  await reader.type(all[0]!, "! weir wal evacuate --config /etc/weir/weir.properties", ["weir: .../var/lib/weir/weir-data/wal..."]);
+}
+
 /** The admin machine runs Prometheus with the page's configuration. */
 async function expectScrapedBrokers(reader: Reader, { all, clients }: Hosts, page: string): Promise<void> {
   const configuration = /^```yaml\n(.*?)^```$/ms.exec(page)![1];
   const start = `cp ${join(repositoryRoot, "packaging", "prometheus", "weir-alerts.yaml")} .
+echo ${/^password: (\S+)/m.exec(reader.transcript)![1]} > prometheus.password
 cat > prometheus.yml <<END
 global: { scrape_interval: 5s }
 ${configuration}END
@@ -93,8 +112,8 @@ testIf(whyNoReader === undefined, whyNoReader ?? "")(
     using reader = new Reader(hosts);
     for (const step of steps) {
       await reader.follow(step);
-      if (step.script.startsWith("weir cluster brokers ")) await expectSeveralBrokers(reader, hosts);
-      if (step.script.startsWith("weir cluster cost ")) await expectRelayedClient(reader, hosts);
+      if (step.script.startsWith("cat > admin.properties ")) await expectSeveralBrokers(reader, hosts);
+      if (step.script.startsWith("weir topic create orders ")) await expectRelayedClient(reader, hosts);
     }
     // The third machine has got all its brokers back.
     await expectSeveralBrokers(reader, hosts);
@@ -107,6 +126,7 @@ testIf(whyNoReader === undefined, whyNoReader ?? "")(
     expect(doctorRows).toContain("lifecycle rules");
     expect(doctorRows.filter((row) => !new RegExp(`^ *[-\\d]+ +${row} +(?:ok|warning|unknown) `, "m").test(reader.transcript))).toEqual([]);
     if (prometheus !== null) await expectScrapedBrokers(reader, hosts, page);
+    await expectSafeDefaults(reader, hosts);
     await expectClosedConsole(reader, hosts);
     await expectUnknownWithoutPermission(reader, hosts);
     if (hasTool("kcat")) await reader.type(hosts.clients, "kcat -F shop.properties -C -t orders -o beginning -e -q | wc -l", ["1600"]);

@@ -1,8 +1,10 @@
 // Slow: `npm test` leaves this file to CI.
 /** Whole brokers whose volumes have different sizes, as during a resize. */
+
 import { expect, test } from "bun:test";
+import { REGION_COUNT } from "../../../src/config/limits.ts";
 import { WAL_BLOCK_BYTES } from "../../../src/storage/wal/wal-device.ts";
-import { deviceBytesOf, REGION_COUNT } from "../../../src/storage/wal/wal-format.ts";
+import { deviceBytesOf } from "../../../src/storage/wal/wal-format.ts";
 import { SimDisk } from "../world/sim-disk.ts";
 import type { HostSpec, SimHost } from "../world/sim-hosts.ts";
 import { readOwnHeader } from "../world/volume-content.ts";

@@ -4,13 +4,14 @@
  *
  * A host that is lost or has crashed is silent: nobody gets a reset from its address.
  */
+
 import type { World } from "../../../src/broker/world.ts";
 import type { Config } from "../../../src/config/config.ts";
+import { REGION_COUNT } from "../../../src/config/limits.ts";
 import type { BrokerState } from "../../../src/metadata/entities.ts";
 import type { ClusterImage } from "../../../src/metadata/image.ts";
 import { isInUse, listHeldBy } from "../../../src/metadata/takeovers/remote-wals.ts";
 import { CLUSTER_STORE } from "../../../src/storage/wal/sides/wal-side.ts";
-import { REGION_COUNT } from "../../../src/storage/wal/wal-format.ts";
 import type { SeededRandom } from "../../unit/support/seeded-random.ts";
 import { listRemains } from "../checkers/fast-bucket-remains.ts";
 import { OwnershipWatch } from "../checkers/ownership-watch.ts";

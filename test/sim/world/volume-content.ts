@@ -1,6 +1,7 @@
 /** What a volume holds, read without a process and without faults. */
+import { REGION_COUNT } from "../../../src/config/limits.ts";
 import { WAL_BLOCK_BYTES } from "../../../src/storage/wal/wal-device.ts";
-import { decodeHeader, HEADER_COPIES, REGION_COUNT, type WalHeader } from "../../../src/storage/wal/wal-format.ts";
+import { decodeHeader, HEADER_COPIES, type WalHeader } from "../../../src/storage/wal/wal-format.ts";
 import { simCrc } from "../workloads/sim-batch.ts";
 import type { SimDisk } from "./sim-disk.ts";
 

@@ -54,11 +54,16 @@ function show(specs: readonly Spec[], store = "s3://bucket/weir?region=us-east-1
   });
   return [
     reports[0]?.walPlace,
-    ...renderWalCells({
-      id: 1,
-      marks: [],
-      ...reportWals(image, parseObjectStore(store, "object.store"), reports, ZONE_BUCKETS, findWait).get(1),
-    }),
+    ...Object.values(
+      renderWalCells(
+        {
+          id: 1,
+          marks: [],
+          ...reportWals(image, parseObjectStore(store, "object.store"), reports, ZONE_BUCKETS, findWait).get(1),
+        },
+        true,
+      ),
+    ),
   ];
 }
 
@@ -138,7 +143,7 @@ test("a serving broker names the former WAL that some of its partitions wait for
 });
 
 test("a broker of Apache Kafka leaves the columns empty", () => {
-  expect(renderWalCells({ id: 1, marks: [] })).toEqual(["", undefined, ""]);
+  expect(renderWalCells({ id: 1, marks: [] }, false)).toEqual({ sides: "", survives: undefined, note: "" });
 });
 
 test("auto: is sound on a peer and in a zone bucket, and degraded only in the cluster's bucket", () => {

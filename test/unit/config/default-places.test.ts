@@ -3,9 +3,11 @@ import { describe, expect, test } from "bun:test";
 import { overrideConfig } from "../../../src/config/load-config.ts";
 import { shareAmongBrokers } from "../../../src/config/several-brokers.ts";
 import { getWalKind } from "../../../src/config/wal-kinds.ts";
+import { findOwnZone } from "../../../src/config/zones/own-zone.ts";
 import { load, refusalOf, type Setup } from "./config-rig.ts";
 
 const BUCKET = "object.store=s3://bucket/weir?region=us-east-1";
+const SUBNETS = "zone.subnets=a=10.0.1.0/24,b=10.0.2.0/24";
 const VOTERS = "controller.quorum.voters=1@a:9093,2@b:9093,3@c:9093";
 
 const configOf = (setup: Setup) => load({ ...setup, inMemory: false }).config;
@@ -69,21 +71,42 @@ describe("the settings of one of several brokers", () => {
 });
 
 describe("the default WAL", () => {
-  test.each<[string[], string | undefined]>([
-    [[BUCKET, "cluster.brokers=many"], "auto"],
-    [[BUCKET, "brokers=2", "node.id=100"], "auto"],
-    [[BUCKET, "cluster.brokers=many", "wal=file:./weir-data/wal"], undefined],
-    [[BUCKET, "brokers=2"], undefined],
-    [[BUCKET], undefined],
-  ])("with %j has the remote side %p, and keeps its file and the advertised host", (lines, kind) => {
+  test.each<[string[], string | undefined, number, string]>([
+    [[BUCKET, "cluster.brokers=many"], "auto", 16, "hostname"],
+    [[BUCKET, "cluster.brokers=many", SUBNETS, "wal.region.bytes=256MiB"], "auto", 1, "hostname"],
+    [[BUCKET, "brokers=2", "node.id=100"], "auto", 16, "hostname"],
+    [[BUCKET, SUBNETS], "auto", 16, "route"],
+    [[BUCKET, SUBNETS, "brokers=2"], "auto", 16, "route"],
+    [[BUCKET, SUBNETS, "cluster.brokers=one"], undefined, 4, "hostname"],
+    [[BUCKET, SUBNETS, "wal=file:./weir-data/wal"], undefined, 4, "hostname"],
+    [["object.store=file:objects", SUBNETS], undefined, 4, "hostname"],
+    [[BUCKET, "cluster.brokers=many", "wal=file:./weir-data/wal"], undefined, 4, "hostname"],
+    [[BUCKET, "brokers=2"], undefined, 4, "hostname"],
+    [[BUCKET], undefined, 4, "hostname"],
+  ])("with %j keeps its path, and has the remote side %p, %d GiB and the advertised %s", (lines, kind, gibibytes, host) => {
     const config = configOf({ lines });
     const machine = { cores: 4, memoryLimitBytes: 4 * 1024 ** 3, hostName: "here" };
     const [first] = shareAmongBrokers(config, machine);
     const broker = overrideConfig(config.values, { ...machine, overrides: first?.overrides ?? [] });
     expect<unknown>({ remote: broker.walRemote?.kind, wal: broker.wal, host: broker.advertisedHost.method }).toEqual({
       remote: kind,
-      wal: { kind: "file", path: "./weir-data/wal", sizeBytes: 4 * 1024 ** 3 },
-      host: "hostname",
+      wal: { kind: "file", path: "./weir-data/wal", sizeBytes: gibibytes * 1024 ** 3 },
+      host,
     });
+  });
+});
+
+describe("the default zone", () => {
+  const find = (addresses: string[], ...lines: string[]) => findOwnZone(configOf({ lines: [BUCKET, SUBNETS, ...lines] }), addresses);
+
+  test("is that of the machine's address, or of the one that the listener binds", () => {
+    expect(find(["172.17.0.1", "10.0.2.7", "10.0.2.8"])).toBe("b");
+    expect(find(["10.0.1.7", "10.0.2.7"], "listeners=PLAINTEXT://10.0.1.7:9092")).toBe("a");
+  });
+
+  test("is not guessed for a WAL whose replica needs it", () => {
+    expect(() => find(["10.0.3.7"])).toThrow("(10.0.3.7) are in no subnet");
+    expect(() => find(["10.0.1.7", "10.0.2.7"])).toThrow("in the zones a and b");
+    expect(find(["10.0.3.7"], "wal=s3:")).toBeUndefined();
   });
 });

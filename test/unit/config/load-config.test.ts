@@ -385,8 +385,10 @@ describe("mistakes end in one line that names key, value and remedy", () => {
     expect(line).toContain(expected);
   });
 
-  test("a listener with SASL needs mechanisms", () => {
-    const { message, remedy } = troubleOf(overrides("listeners=SASL_SSL://127.0.0.1:9093"));
+  test("a listener with SASL has SCRAM, but needs mechanisms beside a JAAS entry", () => {
+    const listener = "listeners=SASL_PLAINTEXT://127.0.0.1:9093";
+    expect(load(overrides(listener)).config.listeners[0]?.security?.sasl?.mechanisms).toEqual(["SCRAM-SHA-256", "SCRAM-SHA-512"]);
+    const { message, remedy } = troubleOf(overrides(listener, "listener.name.sasl_plaintext.plain.sasl.jaas.config=any"));
     expect(`${message} ${remedy}`).toMatch(/sasl\.enabled\.mechanisms.* PLAIN, SCRAM-SHA-256, SCRAM-SHA-512/);
   });
 
@@ -581,9 +583,10 @@ describe("authorizer.class.name", () => {
     expect(() => load(overrides(standard, "super.users=admin"))).toThrow('super.users names "admin"');
   });
 
-  test.each(["super.users=User:admin", "allow.everyone.if.no.acl.found=false"])("is needed with %s, or must be turned off", (setting) => {
-    expect(() => load(overrides(setting))).toThrow("is set without an authorizer");
-    expect(load(overrides(setting, "authorizer.class.name=")).warnings).toEqual([]);
+  test.each(["super.users=User:admin", "allow.everyone.if.no.acl.found=false"])("is on with %s, unless it is turned off", (setting) => {
+    expect(`authorizer.class.name=${load(overrides(setting)).config.get("authorizer.class.name")}`).toBe(standard);
+    const { config, warnings } = load(overrides(setting, "authorizer.class.name="));
+    expect([config.get("authorizer.class.name"), warnings]).toEqual(["", []]);
   });
 
   test("is not turned off by a provider's empty value", () => {

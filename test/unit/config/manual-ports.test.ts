@@ -8,7 +8,7 @@ import { load } from "./config-rig.ts";
 test("the second listener of security.md fits beside the ports of production.md, with any number of brokers", () => {
   const [, listeners = ""] = /`(listeners=[^`]+,[^`]+)`/.exec(readSection("security.md", "### Introduce ACLs on a running cluster")) ?? [];
   const lines = [
-    ...(readSection("production.md", "## 4. Start the brokers").match(/^(?:peer\.listener|object\.store|wal)=.*$/gm) ?? []),
+    ...(readSection("production.md", "## 4. Start the brokers").match(/^(?:object\.store|zone\.subnets)=.*$/gm) ?? []),
     listeners,
     // Without TLS, the listener needs no certificate.
     "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,SASL_SSL:PLAINTEXT",

@@ -109,9 +109,19 @@ describe("brokers=N", () => {
     expect(idsOf(7, "cluster.brokers=many", "node.id=7")).toEqual(["node.id=7", "node.id=8"]);
   });
 
+  test("the ports for other brokers follow the first listener's, unless no firewall can be in the way", () => {
+    const portsOf = (...overrides: string[]) => configsOf(["brokers=2", ...overrides]).map(({ peerListener }) => peerListener.port);
+    expect(portsOf("listeners=PLAINTEXT://:9092")).toEqual([9192, 9193]);
+    expect(portsOf("listeners=PLAINTEXT://:9092", "peer.listener=:0")).toEqual([0, 0]);
+    expect(portsOf("listeners=PLAINTEXT://:65500")).toEqual([0, 0]);
+    expect(load(["listeners=PLAINTEXT://:9092"]).peerListener.port).toBe(0);
+    expect(load(["listeners=PLAINTEXT://[fd00::1]:9092", "cluster.brokers=many"]).peerListener).toEqual({ host: "fd00::1", port: 9192 });
+  });
+
   test("the limits of the machine are divided, and those of a broker are not", () => {
     const capacity = (cores: number, ...overrides: string[]) => readCapacity(configsOf(["brokers=4", ...overrides])[3]!, cores);
-    expect(capacity(4, "machine.capacity=800000000")).toBe(200e6);
+    expect([capacity(2), capacity(16)]).toEqual([130e6, 500e6]);
+    expect(capacity(2, "machine.capacity=800000000")).toBe(200e6);
     expect(capacity(0.5, "machine.capacity=800000000")).toBe(125e6);
     expect(capacity(4, "machine.capacity=800000000", "broker.capacity=150000000")).toBe(150e6);
     expect(capacity(4, "broker.capacity=800000000")).toBe(800e6);
@@ -137,16 +147,16 @@ describe("brokers=N", () => {
       explainFewerBrokers(load(["brokers=auto", ...overrides]), { ...MACHINE, ...machine });
     expect(explain({})).toBeUndefined();
     expect(explain({ cores: 2 }, "wal=block:/dev/a")).toBeUndefined();
-    expect(explain({}, "wal=block:/dev/a")).toMatch(/starts 1 instead of the 4 brokers .* each needs a device/);
-    expect(explain({ memoryLimitBytes: 2.5 * GIBIBYTE }, "broker.cores=2")).toMatch(/starts 2 instead of the 8 .* limit is 2.5 GiB/);
+    expect(explain({}, "wal=block:/dev/a")).toMatch(/starts 1 instead of the 8 brokers .* each needs a device/);
+    expect(explain({ memoryLimitBytes: 2.5 * GIBIBYTE })).toMatch(/starts 2 instead of the 8 .* limit is 2.5 GiB/);
     expect(explain({}, "object.store=memory:")).toMatch(/starts 1 .* in memory/);
   });
 
   test("auto: by cores, memory and devices", () => {
     const count = (machine: Partial<Machine>, ...overrides: string[]): number =>
       configsOf(["brokers=auto", ...overrides], { ...MACHINE, ...machine }).length;
-    expect(count({})).toBe(4);
-    expect(count({}, "broker.cores=2")).toBe(8);
+    expect(count({})).toBe(8);
+    expect(count({}, "broker.cores=4")).toBe(4);
     expect(count({ cores: 2 })).toBe(1);
     expect(count({ memoryLimitBytes: 2.5 * GIBIBYTE })).toBe(2);
     expect(count({}, "wal=block:/dev/a,/dev/b")).toBe(2);

@@ -22,7 +22,7 @@ function saturate(change: Partial<typeof MACHINE> = {}) {
   return { warning: saturation.warning, log: JSON.stringify(logger.events) };
 }
 
-const ADVICE = "so set brokers=auto and broker.cores=2";
+const ADVICE = "so set brokers=auto to";
 
 test("the log and the warning name the settings, and the devices if the WAL is on one", () => {
   const { warning, log } = saturate();

@@ -110,7 +110,7 @@
 {{- /* With an authorizer, an ACL can admit anonymous scrapes. The chart cannot see ACLs. */ -}}
 {{- $hasPublicUrl := not (regexMatch `^$|^https?://(localhost\b|127\.|\[::1\])` (get $settings "console.url" | toString)) -}}
 {{- $needsLogin := or (include "weir.hasSasl" .) $hasPublicUrl (get $settings "console.oidc.issuer") (and (include "weir.hasTls" .) (eq (get $settings "ssl.client.auth" | toString) "required")) -}}
-{{- if and $values.serviceMonitor.enabled $needsLogin (not (get $settings "authorizer.class.name")) (ne (get $settings "console.access" | toString) "open") -}}
+{{- if and $values.serviceMonitor.enabled $needsLogin (not (dig "authorizer.class.name" (get $settings "super.users") $settings)) (ne (get $settings "console.access" | toString) "open") -}}
 {{- $endpoint := $values.serviceMonitor.endpoint | default dict -}}
 {{- if not (or (pick $endpoint "basicAuth" "oauth2" "authorization" "bearerTokenSecret" "bearerTokenFile") (pick ($endpoint.tlsConfig | default dict) "cert" "certFile")) -}}
 {{- fail "The brokers demand a login, also for /metrics. Create a user for Prometheus, and name its Secret in serviceMonitor.endpoint.basicAuth." -}}

@@ -19,7 +19,7 @@ Examples:
   weir acl list --topic orders --resource-pattern-type match   all that apply to the topic
   weir acl remove --topic orders --allow-principal User:billing --operation Read
 
-The brokers need authorizer.class.name. The flags of kafka-acls.sh work too.`;
+The brokers need super.users, which turns ACLs on. The flags of kafka-acls.sh work too.`;
 
 /** Adds the resource options of kafka-acls.sh. */
 function withResourceOptions(command: Command): Command {
@@ -54,9 +54,15 @@ ${Object.entries(ROLES)
 
 viewer and operator are for the whole cluster, or for the topics and groups that are named.`;
 
-function withScopeOptions(command: Command): Command {
-  return withBrokerOptions(command)
-    .option("--user <name>", "the user, or Group:NAME; this and the other options can be repeated", collect, [])
+function withGrantOptions(command: Command): Command {
+  return withScopeOptions(
+    withBrokerOptions(command).option("--user <name>", "the user, or Group:NAME; this and the other options can be repeated", collect, []),
+  );
+}
+
+/** Adds the options that limit a role to some resources. */
+export function withScopeOptions(command: Command): Command {
+  return command
     .option("--topic <name>", "a topic; '*' is all", collect, [])
     .option("--topic-prefix <prefix>", "all topics with this prefix", collect, [])
     .option("--group <name>", "a consumer group; '*' is all", collect, [])
@@ -67,12 +73,12 @@ function withScopeOptions(command: Command): Command {
 
 export function addAclSubcommands(program: Command, run: Run): void {
   const acl = program.command("acl").description("manage ACLs and roles").addHelpText("after", ACL_EXAMPLES);
-  withScopeOptions(acl.command("grant <role>").description("give a user the ACLs of a role"))
+  withGrantOptions(acl.command("grant <role>").description("give a user the ACLs of a role"))
     .addHelpText("after", ROLES_HELP)
     .action((role: string, flags: BrokerFlags & RoleWords) =>
       run(flags, async (session) => (await import("./role-command.ts")).grantRole(session, role, flags)),
     );
-  withScopeOptions(acl.command("revoke <role>").description("remove a role from a user, on the named resources or on all")).action(
+  withGrantOptions(acl.command("revoke <role>").description("remove a role from a user, on the named resources or on all")).action(
     (role: string, flags: BrokerFlags & RoleWords) =>
       run(flags, async (session) => (await import("./role-command.ts")).revokeRole(session, role, flags)),
   );

@@ -36,25 +36,36 @@ const OPTIONS: ReadonlyMap<number, string> = new Map([
 
 export async function grantRole(session: BrokerSession, roleName: string, words: RoleWords): Promise<void> {
   const role = parseRole(roleName);
-  const scope = listScope(role, words);
-  const absent = await findMissingScope(session.client, role, words.user.map(toPrincipal), scope);
-  if (absent !== undefined) {
-    const option = OPTIONS.get(absent);
-    throw usage(`the role ${role} needs ${option}`, `add ${option} NAME or ${option}-prefix PREFIX; ${option} '*' stands for all`);
-  }
-  const acls: Acl[] = [];
-  for (const principal of listPrincipals(words)) acls.push(...(await planGrant(session.client, role, principal, scope)));
-  await addAndReport(session, acls);
-  if (findMissingType(role, scope) !== undefined) {
+  await addAndReport(session, await planRoles(session, [roleName], words));
+  if (findMissingType(role, listScope([role], words)) !== undefined) {
     const name = OTHER_TENANT + (words.topic[0] ?? `${words.topicPrefix[0]}...`);
     session.warn(`a reader also needs READ on a group of its own; in another tenant, its Kafka clients call the topic ${name}`);
     session.warn("its patterns match only an accepted share; this command accepts it if the reader's administrator or an operator runs it");
   }
 }
 
+/** Returns the ACLs that grant all roles. Each role is limited to those of the named resources that it can have. */
+export async function planRoles({ client }: BrokerSession, roleNames: readonly string[], words: RoleWords): Promise<readonly Acl[]> {
+  const roles = roleNames.map(parseRole);
+  const named = listScope(roles, words);
+  const acls: Acl[] = [];
+  for (const role of roles) {
+    const scope = named.filter((pattern) => findForeignType(role, [pattern]) === undefined);
+    // An empty scope stands for everything, which nobody who names a resource has asked for.
+    if (scope.length === 0) listScope([role], words);
+    const absent = await findMissingScope(client, role, words.user.map(toPrincipal), scope);
+    if (absent !== undefined) {
+      const option = OPTIONS.get(absent);
+      throw usage(`the role ${role} needs ${option}`, `add ${option} NAME or ${option}-prefix PREFIX; ${option} '*' stands for all`);
+    }
+    for (const principal of listPrincipals(words)) acls.push(...(await planGrant(client, role, principal, scope)));
+  }
+  return acls;
+}
+
 export async function revokeRole({ client, output, print }: BrokerSession, roleName: string, words: RoleWords): Promise<void> {
   const role = parseRole(roleName);
-  const scope = listScope(role, words);
+  const scope = listScope([role], words);
   const all: Acl[] = [];
   for (const principal of listPrincipals(words)) {
     const held = await findAcls(client, [everythingOf(principal)]);
@@ -91,7 +102,8 @@ function parseRole(text: string): RoleName {
   return found;
 }
 
-function listScope(role: RoleName, words: RoleWords): readonly AclPattern[] {
+/** Lists the named resources. Throws if none of the roles can be limited to one of them. */
+function listScope(roles: readonly RoleName[], words: RoleWords): readonly AclPattern[] {
   const patterns = (resourceType: number, names: readonly string[], prefixes: readonly string[]): readonly AclPattern[] => [
     ...names.map((resourceName) => ({ resourceType, resourceName, patternType: PatternType.LITERAL })),
     ...prefixes.map((resourceName) => ({ resourceType, resourceName, patternType: PatternType.PREFIXED })),
@@ -101,9 +113,10 @@ function listScope(role: RoleName, words: RoleWords): readonly AclPattern[] {
     ...patterns(GROUP, words.group, words.groupPrefix),
     ...patterns(TRANSACTIONAL_ID, words.transactionalId, words.transactionalIdPrefix),
   ];
-  const foreign = findForeignType(role, scope);
+  const foreign = scope.find((pattern) => roles.every((role) => findForeignType(role, [pattern]) !== undefined));
   if (foreign === undefined) return scope;
-  const option = OPTIONS.get(foreign);
+  const [role, option] = [roles[0], OPTIONS.get(foreign.resourceType)];
+  if (role === undefined) throw usage(`${option} limits a role, and none is named`, "add --role ROLE");
   throw usage(`the role ${role} has no ${option}`, role === "admin" ? "it is for the whole cluster" : `remove ${option}`);
 }
 

@@ -3,7 +3,7 @@
 import { toShellWord } from "../../../base/text/shell-word.ts";
 import { toUserName } from "../../../base/text/typed-name.ts";
 import { escapeControls, ignoreTrouble, invalidValue, keepTrouble, nonRetryable, type Trouble, usage } from "../../../base/trouble.ts";
-import { everythingOf, findAcls } from "../../../client/admin/acl-requests.ts";
+import { createAcls, everythingOf, findAcls } from "../../../client/admin/acl-requests.ts";
 import { summarizeRoles } from "../../../client/admin/roles.ts";
 import { deleteUser, readUsers, type ScramUser, setPassword } from "../../../client/admin/users.ts";
 import type { KafkaClient } from "../../../client/kafka-client.ts";
@@ -11,9 +11,11 @@ import { PasswordHasher } from "../../../security/sasl/password-hasher.ts";
 import { MAX_ITERATIONS, MIN_ITERATIONS, randomText, SCRAM_MECHANISMS, type ScramMechanism } from "../../../security/scram.ts";
 import { renderJson, renderTable } from "../../output.ts";
 import { writeLine } from "../../terminal.ts";
-import type { BrokerSession } from "../broker-session.ts";
+import type { BrokerFlags, BrokerSession } from "../broker-session.ts";
 import { reportDeletions } from "../outcomes.ts";
+import { ClientFile } from "./client-file.ts";
 import { readNewPassword } from "./password-input.ts";
+import { planRoles, type RoleWords } from "./role-command.ts";
 
 export interface PasswordRequest {
   readonly passwordFile?: string;
@@ -21,8 +23,10 @@ export interface PasswordRequest {
   readonly mechanism: readonly string[];
   readonly iterations?: number;
 }
-export interface Creation extends PasswordRequest {
+export interface Creation extends PasswordRequest, Omit<RoleWords, "user">, BrokerFlags {
   readonly ifNotExists: boolean;
+  readonly role: readonly string[];
+  readonly clientFile?: string;
 }
 export interface Removal {
   readonly ifExists: boolean;
@@ -56,28 +60,32 @@ export async function createUser(session: BrokerSession, given: string, request:
   const name = parseName(given);
   const credentials = chooseCredentials(request, []);
   const word = toShellWord(name);
+  const granted = await planRoles(session, request.role, { ...request, user: [`User:${name}`] });
   if ((await readUsers(client, name)).length > 0) {
     const message = `user ${escapeControls(name)} exists already`;
     const remedy = `\`weir user set-password ${word}\` changes its password`;
     if (!request.ifNotExists) throw nonRetryable("user-already-exists", message, remedy);
+    if (granted.length > 0) await createAcls(client, granted);
     await print(output === "json" ? renderJson({ user: name, created: false }) : `${message}\n`);
     return;
   }
-  await store(session, { name, credentials }, request, { created: true }, "created user");
-  const acls = await tryReadAcls(client, `User:${name}`);
-  if (acls !== undefined && acls.length > 0) warn(`the new user has ACLs already; \`weir acl roles --user ${word}\` shows them`);
-  else if (acls !== undefined && output === "table") writeLine(2, `next: weir acl grant ROLE --user ${word} --topic TOPIC`);
+  const before = await tryReadAcls(client, `User:${name}`);
+  const { clientFile, passwordFile } = request;
+  const password = await choosePassword(session, { ...request, generate: request.generate || (!!clientFile && !passwordFile) });
+  // The user comes last. If an earlier step fails, the same command can be repeated.
+  using file = clientFile === undefined ? undefined : new ClientFile(clientFile, request, { name, credentials }, password);
+  if (granted.length > 0) await createAcls(client, granted);
+  await store(session, { name, credentials }, password, request, { created: true }, "created user");
+  file?.keep();
+  if (before !== undefined && before.length > 0) warn(`the new user has ACLs already; \`weir acl roles --user ${word}\` shows them`);
+  else if (before !== undefined && granted.length === 0 && output === "table")
+    writeLine(2, `next: weir acl grant ROLE --user ${word} --topic TOPIC`);
 }
 
 export async function changePassword(session: BrokerSession, given: string, request: PasswordRequest): Promise<void> {
   const user = await readUser(session.client, parseName(given));
-  await store(
-    session,
-    { name: user.name, credentials: chooseCredentials(request, user.credentials) },
-    request,
-    {},
-    "set the password of user",
-  );
+  const credentials = chooseCredentials(request, user.credentials);
+  await store(session, { name: user.name, credentials }, await choosePassword(session, request), request, {}, "set the password of user");
 }
 
 export async function deleteUsers(session: BrokerSession, given: readonly string[], { ifExists, force }: Removal): Promise<number> {
@@ -107,15 +115,20 @@ export async function deleteUsers(session: BrokerSession, given: readonly string
   return reportDeletions(session, "user", deleted, failures);
 }
 
+async function choosePassword({ client, warn }: BrokerSession, request: PasswordRequest): Promise<string> {
+  const password = request.generate ? randomText(client.options.random) : await readNewPassword(request.passwordFile);
+  if (password !== password.trim()) warn("the password begins or ends with a space, which is part of it");
+  return password;
+}
+
 async function store(
-  { client, output, print, warn }: BrokerSession,
+  { client, output, print }: BrokerSession,
   user: ScramUser,
+  password: string,
   request: PasswordRequest,
   fields: object,
   done: string,
 ) {
-  const password = request.generate ? randomText(client.options.random) : await readNewPassword(request.passwordFile);
-  if (password !== password.trim()) warn("the password begins or ends with a space, which is part of it");
   await setPassword(client, new PasswordHasher(), user, password);
   const { name, credentials } = user;
   const shown = request.generate ? password : undefined;

@@ -3,12 +3,14 @@ import { type Command, Option } from "commander";
 import { usage } from "../../../base/trouble.ts";
 import type { BrokerFlags } from "../broker-session.ts";
 import { addRemote, collect, parseCount, type Run, withBrokerOptions } from "../subcommand-options.ts";
+import { withScopeOptions } from "./acl-subcommands.ts";
 import type { Creation, PasswordRequest, Removal } from "./user-command.ts";
 
 const USER_EXAMPLES = `
 Examples:
   weir user create billing                      asks for the password
   weir user create billing --generate           prints a random password, once
+  weir user create shop --role producer --topic orders --client-file shop.properties
   weir user set-password billing --password-file billing.password
   weir user list
   weir user delete billing
@@ -50,11 +52,16 @@ export function addUserSubcommands(program: Command, run: Run): void {
   addRemote(user, "list", "list the users that have a password, with their roles").action((flags: BrokerFlags) =>
     run(flags, async (session) => (await load()).listUsers(session)),
   );
-  withPasswordOptions(user.command("create <name>").description("create a user with a password"))
+  const create = withPasswordOptions(user.command("create <name>").description("create a user with a password"))
     .option("--if-not-exists", "do not fail if the user exists; its password stays", false)
-    .action((name: string, flags: BrokerFlags & Creation) =>
-      run(flags, async (session) => (await load()).createUser(session, name, flags)),
-    );
+    .option(
+      "--client-file <file>",
+      "write the user's client settings to this new file; its password is random, unless --password-file is given",
+    )
+    .option("--role <role>", "grant a role, as `weir acl grant` does; this and the next options can be repeated", collect, []);
+  withScopeOptions(create).action((name: string, flags: BrokerFlags & Creation) =>
+    run(flags, async (session) => (await load()).createUser(session, name, flags)),
+  );
   withPasswordOptions(user.command("set-password <name>").description("change a password; open connections stay")).action(
     (name: string, flags: BrokerFlags & PasswordRequest) =>
       run(flags, async (session) => (await load()).changePassword(session, name, flags)),

@@ -5,6 +5,7 @@ import type { Direct, ParcelAdvice, Relayed } from "../../../client/admin/zones/
 import type { PlainWals, WalStreams } from "../../../client/admin/zones/wal-compression.ts";
 import type { WalChoice } from "../../../client/admin/zones/zone-bucket-costs.ts";
 import type { RecordWays, ZoneCosts } from "../../../client/admin/zones/zone-costs.ts";
+import { LEAST_ADVISED_DOLLARS } from "../../../client/admin/zones/zone-reports.ts";
 import { addPaths } from "../../../protocol/cost-report.ts";
 import { renderDollars, renderFields, renderTable } from "../../output.ts";
 
@@ -53,13 +54,14 @@ export function renderZoneCosts(costs: ZoneCosts): string {
   };
   const rows = [...topics.map((topic) => toRow(topic.name, topic)), ...(topics.length === 1 ? [] : [toRow("(all topics)", allTopics)])];
   const header = ["topic", "local", "direct", "lanes", "bucket", "unknown"];
-  const ofProducers = producers.map(({ name, keyedShare, dollarsPerMonth: fee, advice }) => [
+  const costly = producers.filter(({ dollarsPerMonth: fee }) => fee >= LEAST_ADVISED_DOLLARS);
+  const ofProducers = costly.map(({ name, keyedShare, dollarsPerMonth: fee, advice }) => [
     name,
     `${Math.round(100 * keyedShare)} %`,
     renderDollars(fee),
     advice,
   ]);
-  const last = producers.length === 0 ? "" : `\n${renderTable(["producers of", "keyed", "fee without relay", "advice"], ofProducers)}`;
+  const last = costly.length === 0 ? "" : `\n${renderTable(["producers of", "keyed", "fee without relay", "advice"], ofProducers)}`;
   return `${text}\n${renderTable(header, rows)}${last}${renderParcelAdvice(costs.parcelAdvice, relayed !== undefined)}`;
 }
 
@@ -112,11 +114,14 @@ function describeRelays({ parcels, savedFees, bucketBytes, laneBytes, sentBytes,
 
 function adviseZoneBuckets({ dollarsPerMonth: { peer }, autoDollarsPerMonth }: WalChoice): string {
   const saved = peer - autoDollarsPerMonth;
-  return saved > LEAST_SAVING * peer ? `would save ${renderDollars(saved)} a month with auto:` : "would not pay at this load";
+  return saved > LEAST_SAVING * peer && saved >= LEAST_ADVISED_DOLLARS
+    ? `would save ${renderDollars(saved)} a month with auto:`
+    : "would not pay at this load";
 }
 
 function describeWals(wal: WalChoice): (readonly [string, string])[] {
   const { dollarsPerMonth, autoDollarsPerMonth, hasZoneBuckets, cheaper, expressFromBytesPerSecond: rate } = wal;
+  if (Math.max(dollarsPerMonth.peer, dollarsPerMonth.express) < LEAST_ADVISED_DOLLARS) return [];
   const from = rate === null ? "at no rate" : `from ${(rate / 1e6).toFixed(1)} MB/s on a busy broker`;
   return [
     ["WAL with express: per month", renderDollars(dollarsPerMonth.express)],

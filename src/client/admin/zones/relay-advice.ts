@@ -1,22 +1,25 @@
 /** The part of `weir cluster cost` that says why clients bypass relays, and what an operator can do about it. */
-import { addPaths, getRemoteBytes } from "../../../protocol/cost-report.ts";
+import { addPaths, getRemoteBytes, type RecordPathFields } from "../../../protocol/cost-report.ts";
 import type { RelayReport } from "./relay-savings.ts";
-import { sumOf } from "./zone-reports.ts";
+import { feeOf, LEAST_ADVISED_DOLLARS, sumOf } from "./zone-reports.ts";
 
 /** Clients get no advice if they have a smaller share of all records. An operator's own commands often have no zone. */
 const LEAST_SHARE = 0.05;
 const NAME_ZONES = "set zone.subnets, or add zone=NAME to their client ids";
 
+const listPaths = ({ zones }: RelayReport): readonly RecordPathFields[] =>
+  zones.topics.map(({ produced, fetched, shareFetched }) => addPaths(addPaths(produced, fetched), shareFetched));
+const countUnknownBytes = (report: RelayReport): number => sumOf(listPaths(report), ({ unknown }) => unknown);
+
 /** Returns the steps in their order. `wouldPay` says whether relays would save enough for the records that bypass them. */
 export function adviseRelaying(reports: readonly RelayReport[], wouldPay: boolean): readonly string[] {
-  const paths = reports.flatMap(({ zones }) =>
-    zones.topics.map(({ produced, fetched, shareFetched }) => addPaths(addPaths(produced, fetched), shareFetched)),
-  );
+  const paths = reports.flatMap(listPaths);
   const leastBytes = LEAST_SHARE * sumOf(paths, (each) => each.local + getRemoteBytes(each) + each.unknown);
   const advice = wouldPay ? listMissingSettings(reports) : [];
   if (wouldPay && sumOf(reports, ({ zones }) => zones.relaying.rackOnlyBytes) > leastBytes)
     advice.push(`clients whose zone is known only by client.rack get no relay: ${NAME_ZONES}`);
-  if (reports.some(({ zones }) => zones.price > 0) && sumOf(paths, ({ unknown }) => unknown) > leastBytes)
+  const unknownFee = sumOf(reports, (report) => feeOf(countUnknownBytes(report), report));
+  if (unknownFee >= LEAST_ADVISED_DOLLARS && sumOf(reports, countUnknownBytes) > leastBytes)
     advice.push(`clients whose zone is unknown get no relay, and their fees are not counted: ${NAME_ZONES}`);
   return advice;
 }

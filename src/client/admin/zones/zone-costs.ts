@@ -20,7 +20,7 @@ import {
 } from "./relay-savings.ts";
 import { listPlainWals, type PlainWals, sumWalStreams, type WalStreams } from "./wal-compression.ts";
 import { compareWals, type WalChoice } from "./zone-bucket-costs.ts";
-import { feeOf, hasZone, type ZoneReport } from "./zone-reports.ts";
+import { feeOf, hasZone, LEAST_ADVISED_DOLLARS, type ZoneReport } from "./zone-reports.ts";
 
 /**
  * A topic counts as keyed if at least this share of its produced bytes are in records with keys. The key decides a record's partition, so
@@ -32,8 +32,6 @@ const KEYED_SHARE = 0.1;
  * across while partitions move.
  */
 const STRAY_SHARE = 0.05;
-/** A smaller monthly saving is no reason to set up relays. */
-const LEAST_RELAY_DOLLARS = 1;
 const NO_PATHS = { local: 0, crossed: 0, relayed: 0, unknown: 0 };
 
 interface PairCost {
@@ -109,7 +107,7 @@ export function sumZoneCosts(allReports: readonly CostReportFields[]): ZoneCosts
   const ofRelays = reports.filter(canRelay);
   const [relayed, direct] = [sumRelayed(ofRelays), sumDirect(ofRelays, zones.size)];
   const parcelAdvice = listParcelAdvice(ofRelays, zones.size, relayed);
-  const wouldPay = (direct?.wouldSaveDollarsPerMonth ?? 0) >= LEAST_RELAY_DOLLARS || parcelAdvice.length > 0;
+  const wouldPay = (direct?.wouldSaveDollarsPerMonth ?? 0) >= LEAST_ADVISED_DOLLARS || parcelAdvice.length > 0;
   return {
     dollarsPerMonth: pairs.reduce((total, pair) => total + (pair.dollarsPerMonth ?? 0), 0),
     uncountedBrokers: allReports.length - reports.length,
@@ -183,18 +181,18 @@ function listProducers(reports: readonly ZoneReport[]): readonly ProducerAdvice[
     const bytes = produced.local + getRemoteBytes(produced) + produced.unknown;
     if (bytes === 0) return [];
     const keyedShare = keyedBytes / bytes;
-    const isFree = getRemoteBytes(produced) > 0 && dollarsPerMonth === 0;
-    const advice = isFree ? "crossing zones costs nothing" : adviseProducers(produced, keyedShare >= KEYED_SHARE, laneBytes);
+    const advice = adviseProducers(produced, keyedShare >= KEYED_SHARE, laneBytes, dollarsPerMonth);
     return [{ name, keyedShare, dollarsPerMonth, advice }];
   });
   return rows.sort((left, right) => right.dollarsPerMonth - left.dollarsPerMonth || left.name.localeCompare(right.name));
 }
 
 /** Rack-aware producers are recommended also with relays, because their records need not cross zones at all. */
-function adviseProducers(produced: RecordPathFields, isKeyed: boolean, laneBytes: number): string {
+function adviseProducers(produced: RecordPathFields, isKeyed: boolean, laneBytes: number, dollarsPerMonth: number): string {
   const knownBytes = produced.local + getRemoteBytes(produced);
   if (knownBytes === 0) return "the zone of its producers is unknown";
   if (getRemoteBytes(produced) <= STRAY_SHARE * knownBytes) return "they stay in their zone";
+  if (dollarsPerMonth < LEAST_ADVISED_DOLLARS) return "none: the fee is too small";
   if (!isKeyed) return "no keys: use rack-aware producers";
   return produced.crossed - laneBytes <= STRAY_SHARE * knownBytes ? "keyed: they use relays" : "keyed: only relays can lower the fee";
 }

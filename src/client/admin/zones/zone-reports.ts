@@ -13,3 +13,6 @@ export const sumOf = <Item>(items: readonly Item[], get: (item: Item) => number)
 export function sumStreams(streams: readonly (StreamCountFields | undefined)[]): StreamCountFields {
   return { bytes: sumOf(streams, (each) => each?.bytes ?? 0), sentBytes: sumOf(streams, (each) => each?.sentBytes ?? 0) };
 }
+
+/** A change that saves fewer dollars a month is not worth anybody's time, so it is not advised. */
+export const LEAST_ADVISED_DOLLARS = 1;

@@ -6,11 +6,13 @@
  * Code that changes the size of the regions (`regionBlocks`) must call `eraseReplicas` first. Otherwise a replica's header could survive
  * while its data is overwritten. A failover would then mistake that damaged replica for the one that the metadata log lists.
  */
+
 import type { Crc32c } from "../../../base/crc32c.ts";
 import { Trouble } from "../../../base/trouble.ts";
+import { REGION_COUNT } from "../../../config/limits.ts";
 import { readHeader } from "../header-store.ts";
 import { WAL_BLOCK_BYTES, type WalDevice } from "../wal-device.ts";
-import { deviceBytesOf, encodeHeader, HEADER_COPIES, REGION_COUNT, type WalHeader } from "../wal-format.ts";
+import { deviceBytesOf, encodeHeader, HEADER_COPIES, type WalHeader } from "../wal-format.ts";
 
 export type ReplicaHeader = WalHeader & Required<Pick<WalHeader, "side">>;
 

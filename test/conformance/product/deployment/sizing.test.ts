@@ -3,6 +3,7 @@ import { describe, expect, test } from "bun:test";
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { DEFAULT_INPUTS } from "../../../../scripts/lib/monthly-cost.ts";
+import { readCapacity } from "../../../../src/config/machine-share.ts";
 import { parseProperties } from "../../../../src/config/sources/properties.ts";
 import { renderUserData, template } from "../../../chaos/deployment/aws-template.ts";
 import { getCarriedWork, getMachine, getSustainedBytesPerSecond } from "../../../chaos/deployment/bandwidth.ts";
@@ -140,9 +141,9 @@ testIf(hasKubernetes, noKubernetes)(
 );
 
 describe("the pages", () => {
-  test.each(["c6in.large", "c6in.xlarge", "c6in.4xlarge"])("the capacity of the path to production suits %s", (type) => {
-    const [, ofCore] = /^machine\.capacity=\$\(\((\d+) \* \$\(nproc\)\)\)$/m.exec(readPage("production.md")) ?? [];
-    expect((Number(ofCore) * getMachine(type).cores) / getCarriedWork(type)).toBeWithin(0.99, 1);
+  test.each(["c6in.large", "c6in.xlarge", "c6in.4xlarge"])("the default capacity suits %s", (type) => {
+    const ofBroker = readCapacity({ isSet: () => false, getNumber: () => Number.NaN }, 2);
+    expect((ofBroker * getMachine(type).cores) / 2 / getCarriedWork(type)).toBeWithin(0.99, 1);
   });
 
   test("the table of types follows the rule, and has the machines of the cost model", () => {

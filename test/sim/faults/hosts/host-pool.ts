@@ -5,8 +5,9 @@
  * So a lost volume is put aside. It returns on a new host only if the log lists a copy that was lost too. Nobody can tell that from a
  * long outage of the host. A volume whose broker has stopped with exit code 0 is destroyed, whatever it holds.
  */
+import { REGION_COUNT } from "../../../../src/config/limits.ts";
 import { isInUse } from "../../../../src/metadata/takeovers/remote-wals.ts";
-import { hasRemoteSide, REGION_COUNT } from "../../../../src/storage/wal/wal-format.ts";
+import { hasRemoteSide } from "../../../../src/storage/wal/wal-format.ts";
 import type { SeededRandom } from "../../../unit/support/seeded-random.ts";
 import type { Faults } from "../../world/faults.ts";
 import type { SimProcess } from "../../world/process.ts";

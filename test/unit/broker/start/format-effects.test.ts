@@ -1,6 +1,7 @@
 /** The stored ACLs and settings to which a migration gives another effect, and what `weir doctor` says about them. */
 import { expect, test } from "bun:test";
 import { listFormatEffects } from "../../../../src/broker/start/format-effects.ts";
+import { findLockOut } from "../../../../src/broker/start/new-authorizer.ts";
 import { checkMigration } from "../../../../src/cli/doctor/doctor-cluster.ts";
 import { SERVED_FORMAT } from "../../../../src/metadata/cluster-format.ts";
 import { ClusterImage, emptyParts } from "../../../../src/metadata/image.ts";
@@ -11,6 +12,7 @@ import { ConfigResourceType } from "../../../../src/protocol/config-resource.ts"
 import { Permission } from "../../../../src/security/acl.ts";
 import { ACLS } from "../../../../src/security/acl-store.ts";
 import { Operation } from "../../../../src/security/authorizer.ts";
+import { load } from "../../config/config-rig.ts";
 import { LISTENERS } from "../../controller/cluster-harness.ts";
 import { CLUSTER_ID, registered, topicCreated } from "../../metadata/metadata-harness.ts";
 import { fakeConfig } from "../../support/fake-config.ts";
@@ -75,4 +77,14 @@ test("the doctor announces the migration, names the old brokers, and fails for e
   ]);
   expect(check(makeImage(16), { "upgrade.accept.effects": "19" })[1]).toStartWith("ok: accepted");
   for (const image of [undefined, new ClusterImage(emptyParts(CLUSTER_ID)), makeImage(SERVED_FORMAT)]) expect(check(image)).toEqual([]);
+});
+
+test("super.users alone stops the start only in an earlier release's cluster that has no ACLs", () => {
+  const find = (image: ClusterImage, ...lines: string[]) => findLockOut(load({ lines }).config, image)?.code;
+  const makeOpen = (level: number) => makeImage(level, ...ACL_LIST.map((acl) => ACLS.record(acl, undefined) as MetadataRecord));
+  const admin = "super.users=User:admin";
+  expect(find(makeOpen(19), admin)).toBe("upgrade-authorizer");
+  expect([find(makeImage(19), admin), find(makeOpen(20), admin), find(makeOpen(19))]).toEqual([undefined, undefined, undefined]);
+  for (const name of ["", SECURED["authorizer.class.name"]])
+    expect(find(makeOpen(19), admin, `authorizer.class.name=${name}`)).toBeUndefined();
 });

@@ -5,13 +5,16 @@ import { parseObjectStore } from "../../../../src/config/storage-urls.ts";
 import { NEWEST_FORMAT } from "../../../../src/metadata/cluster-format.ts";
 import type { BrokerReportFields } from "../../../../src/protocol/broker-report.ts";
 import { readPage } from "../../../support/manual.ts";
+import { load } from "../../config/config-rig.ts";
 
 const [, properties = ""] = /weir\.properties <<END\n(.*?)\nEND/s.exec(readPage("production.md")) ?? [];
 const ofPage = properties
   .replace("DATA-BUCKET", "data")
   .split("\n")
   .map((line) => [line.slice(0, line.indexOf("=")), line.slice(line.indexOf("=") + 1)] as const);
-const defaults = [...SETTINGS.values()].map(({ name, default: value }) => [name, value ?? ""] as const);
+const withoutTls = ofPage.map((entry) => entry.join("=").replace("SASL_SSL", "PLAINTEXT").replace("https://", ""));
+const { config } = load({ lines: withoutTls.filter((line) => !line.startsWith("ssl.")), inMemory: false });
+const defaults = [...SETTINGS.keys()].map((name) => [name, config.find(name) ?? ""] as const);
 
 import { RENEWAL_DAYS } from "../../../../src/security/certificate-dates.ts";
 import { SERVING_BROKER } from "../../support/reports.ts";

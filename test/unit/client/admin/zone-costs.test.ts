@@ -215,9 +215,10 @@ test("a topic pays for its own part of the parcels that fill up early", () => {
   expect(costs.parcelAdvice).toMatchObject([{ savedDollarsPerMonth: expect.closeTo(1000) }]);
 });
 
-test("clients that name no zone get advice, unless they are few", () => {
-  const advise = (unknown: number) => withTopics(topic("t", 0, 0, { fetched: { ...NOTHING, local: 100, unknown } })).relayAdvice;
-  expect([advise(1), advise(50)]).toEqual([[], [expect.stringContaining("clients whose zone is unknown")]]);
+test("clients that name no zone get advice, unless they are few, or their fee is small", () => {
+  const advise = (local: number, unknown: number) => withTopics(topic("t", 0, 0, { fetched: { ...NOTHING, local, unknown } })).relayAdvice;
+  expect([advise(100e12, 1e12), advise(1e9, 1e9)]).toEqual([[], []]);
+  expect(advise(100e12, 50e12)).toEqual([expect.stringContaining("clients whose zone is unknown")]);
 });
 
 test("records for share groups are shown as fetched, and their lanes save fees", () => {
@@ -235,10 +236,18 @@ test.each([
   [0, { crossed: 1, local: 99 }, 0, "they stay in their zone"],
   [0, { unknown: 100 }, 0, "the zone of its producers is unknown"],
 ] as const)("producers with a share of %d keyed, %j and %d on lanes: %s", (keyedShare, paths, laneBytes, advice) => {
-  const fields = { produced: { ...NOTHING, ...paths }, keyedBytes: 100 * keyedShare, onLanes: { produced: laneBytes, fetched: 0 } };
+  const produced = { ...NOTHING, ...Object.fromEntries(Object.entries(paths).map(([way, terabytes]) => [way, terabytes * 1e12])) };
+  const fields = { produced, keyedBytes: 100e12 * keyedShare, onLanes: { produced: laneBytes * 1e12, fetched: 0 } };
   const costs = withTopics(topic("t", 0, 0, fields), topic(HIDDEN_TOPICS, 1, 0));
   expect(costs.producers).toMatchObject([{ name: "t", keyedShare, advice }]);
-  expect(renderZoneCosts(costs)).toEndWith(`${advice}\n`);
+  expect(renderZoneCosts(costs).includes(`${advice}\n`)).toBe(!("unknown" in paths));
+});
+
+test("a load that costs cents gets no advice", () => {
+  const expressWal = { puts: 1000, bytes: 1e9, intervalMs: 5, prices: EXPRESS_PRICES, sentShare: 1 };
+  const costs = costsOf([broker("a", { expressWal, topics: [topic("t", 0, 0, { produced: { ...NOTHING, crossed: 1e9 } })] }), broker("b")]);
+  expect(costs).toMatchObject({ wal: expect.anything(), producers: [{ advice: "none: the fee is too small" }], relayAdvice: [] });
+  expect(renderZoneCosts(costs)).not.toMatch(/advice|cheaper|zone\.buckets/i);
 });
 
 test.each([

@@ -6,6 +6,7 @@ import { RegionHolder, type RegionHolderOptions } from "../../../../src/cluster/
 import type { ReplicaImage } from "../../../../src/cluster/replicas/replica-status.ts";
 import type { StreamSide } from "../../../../src/cluster/replicas/stream-side.ts";
 import { StreamSides } from "../../../../src/cluster/replicas/stream-sides.ts";
+import { REGION_COUNT } from "../../../../src/config/limits.ts";
 import { Bandwidth } from "../../../../src/flow/network/bandwidth.ts";
 import type { SealedReplica } from "../../../../src/machine/evacuation-order.ts";
 import type { BrokerState } from "../../../../src/metadata/entities.ts";
@@ -17,7 +18,6 @@ import { listRegions } from "../../../../src/storage/wal/regions/regions.ts";
 import { type ScanResult, WalScanner } from "../../../../src/storage/wal/scan.ts";
 import { CLUSTER_STORE, type SideCommit } from "../../../../src/storage/wal/sides/wal-side.ts";
 import { WAL_BLOCK_BYTES, type WalDevice } from "../../../../src/storage/wal/wal-device.ts";
-import { REGION_COUNT } from "../../../../src/storage/wal/wal-format.ts";
 import { introduce, type SimBroker, SimPeers } from "../../peer/sim-peers.ts";
 import { CLUSTER_ID, crc32c } from "../../storage/wal/wal-harness.ts";
 import { JournalingWalDevice } from "../../support/journaling-wal-device.ts";

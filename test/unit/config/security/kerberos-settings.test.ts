@@ -24,7 +24,7 @@ test("a listener's own rules win", () => {
 });
 
 test.each<[Setup, string]>([
-  [{ lines: [LISTENER] }, "PLAIN, SCRAM-SHA-256"],
+  [{ lines: [LISTENER, "sasl.enabled.mechanisms=GSSAPI"] }, "PLAIN, SCRAM-SHA-256"],
   [{ lines: [LISTENER, `sasl.jaas.config=${ENTRY}`] }, KEY],
   [inline(`${PLAIN} required;`), "is not one of Krb5LoginModule"],
   [inline(ENTRY.replace("useKeyTab=true", "")), "lacks useKeyTab=true"],
