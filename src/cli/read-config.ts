@@ -1,6 +1,5 @@
 /** Reads a broker's configuration from the command line, its file, the environment and the limits of the machine. */
 
-import { existsSync } from "node:fs";
 import { availableParallelism, hostname } from "node:os";
 import { resolve } from "node:path";
 import { readProcessEnvironment } from "../base/system/process-environment.ts";
@@ -17,7 +16,6 @@ import { SYSTEM_FILES } from "../config/sources/config-files.ts";
 import { listDevices, parseWal } from "../config/storage-urls.ts";
 import { getWalKind } from "../config/wal-kinds.ts";
 import { readPropertiesFile } from "./properties-file.ts";
-import { SERVICE } from "./service/packaged-service.ts";
 
 export interface StartOptions {
   readonly configFile: string | undefined;
@@ -35,16 +33,9 @@ export interface StartOptions {
   readonly inherits?: boolean;
 }
 
-/**
- * Reads the configuration for commands that work on a broker's WAL or bucket and serve no clients. With the file of the packaged service,
- * the default places are those of that service, from any working folder. Throws a Trouble with exit code 2.
- */
+/** Reads the configuration for commands that work on a broker's WAL or bucket and serve no clients. Throws a Trouble with exit code 2. */
 export function readConfig(options: StartOptions): LoadedConfig {
-  const loaded = loadConfig({ ...readInput(options), opensNoListener: true });
-  const { config } = loaded;
-  const isOfService = options.configFile !== undefined && resolve(options.configFile) === SERVICE.configFile;
-  if (!isOfService || config.isSet("log.dirs") || config.isSet("log.dir") || !existsSync(SERVICE.folder)) return loaded;
-  return { ...loaded, config: buildConfig(config.values, [`log.dirs=${SERVICE.folder}`]) };
+  return loadConfig({ ...readInput(options), opensNoListener: true });
 }
 
 /** Reads the configuration as a broker does, with all security checks. Throws a Trouble with exit code 2. */

@@ -245,7 +245,7 @@ async function run(hosts: Hosts, devices: ReadonlyMap<string, string>): Promise<
 
   await release.apply({ ...values, zoneRelay: "all", zoneParcels: false }, [], getReleasedChart(LAST_VERSION));
   await kubelet.waitForPods(ZONES.length);
-  const listBrokers = () => hosts.weir(["cluster", "brokers", "--bootstrap-server", hosts.bootstrap]);
+  const listBrokers = () => hosts.weir(["cluster", "brokers", "--wide", "--bootstrap-server", hosts.bootstrap]);
   const brokers = await listBrokers();
   say(`installed\n${brokers.trimEnd()}`);
   check(

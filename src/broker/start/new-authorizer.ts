@@ -10,11 +10,13 @@ import type { ClusterImage } from "../../metadata/image.ts";
 import { readAcls } from "../../security/acl-store.ts";
 
 const KEY = "authorizer.class.name";
+const isEmpty = (items: Iterable<unknown>): boolean => Iterator.from(items).next().done === true;
 
 /** Returns the error "upgrade-authorizer" if the start must be refused. */
 export function findLockOut(config: Pick<Config, "get" | "getBoolean" | "isSet">, image: ClusterImage): Trouble | undefined {
   const isDerived = !config.isSet(KEY) && readAuthorizerSettings(config)?.isLogOnly === false;
-  if (!isDerived || allows(image, "relays") || Iterator.from(readAcls(image)).some(() => true)) return undefined;
+  // A new cluster has no format yet either, but it has no topics.
+  if (!isDerived || allows(image, "relays") || isEmpty(image.topics()) || !isEmpty(readAcls(image))) return undefined;
   return mistake(
     "upgrade-authorizer",
     "super.users or allow.everyone.if.no.acl.found=false now turns ACLs on, but this cluster has none, so its clients would be denied",

@@ -107,8 +107,7 @@ async function checkPeer(config: Config, image: ClusterImage, { nodeId, listener
   if (peer === undefined) return rows;
   const row = await judge(`peer port of broker ${nodeId}`, peer, isShaken ? undefined : "cannot be reached");
   if (isShaken || !isAlive) return [row, ...rows];
-  const remedy = `${row.remedy}; with peer.listener=:9192 the port stays the same at each start`;
-  return [(config.walRemote === undefined ? warning : failed)(row.check, row.detail, remedy), ...rows];
+  return [(config.walRemote === undefined ? warning : failed)(row.check, row.detail, row.remedy ?? ""), ...rows];
 }
 
 /** Connects to the ports of each running relay. A fault is only a warning, because the ports need not be open to this machine. */

@@ -63,29 +63,29 @@ testWeir("WEIR_COMMAND_CONFIG names the client's settings, unless the option doe
 });
 
 testWeir("one command gives a new user its roles and its client settings, or changes nothing", async () => {
-  const file = `${folder.path}/shop.properties`;
-  const create = (words: string) => run(["user", "create", "shop", ...words.split(" "), "--client-file", file]);
+  const file = `${folder.path}/store.properties`;
+  const create = (words: string) => run(["user", "create", "store", ...words.split(" "), "--client-file", file]);
   expect(await create("--topic cart")).toMatchObject(ending(2, "add --role"));
   expect(await create("--role producer --role consumer --topic cart")).toMatchObject(ending(2, "consumer needs --group"));
   expect(await create("--role producer --role admin --topic cart")).toMatchObject(ending(2, "admin has no --topic"));
   const words = "--role producer --role consumer --topic cart --group till";
-  const taken = await run(["user", "create", "shop", ...words.split(" "), "--client-file", `${folder.path}/root.properties`]);
+  const taken = await run(["user", "create", "store", ...words.split(" "), "--client-file", `${folder.path}/root.properties`]);
   expect(taken).toMatchObject(ending(2, "EEXIST"));
-  expect([existsSync(file), (await run(["acl", "list", "--principal", "User:shop"])).stdout]).toEqual([
+  expect([existsSync(file), (await run(["acl", "list", "--principal", "User:store"])).stdout]).toEqual([
     false,
-    expect.not.stringContaining("shop"),
+    expect.not.stringContaining("store"),
   ]);
 
-  expect(await create(words)).toMatchObject({ exitCode: 0, stdout: "created user shop\n", stderr: "" });
+  expect(await create(words)).toMatchObject({ exitCode: 0, stdout: "created user store\n", stderr: "" });
   expect(readFileSync(file, "utf8")).not.toContain("root");
-  const asShop = (line: string, stdin = "") =>
+  const asStore = (line: string, stdin = "") =>
     runTool([weirExecutable, ...line.split(" "), "--command-config", file], { stdin, timeoutMs: TIMEOUT_MS });
-  await asShop("topic create cart");
-  await asShop("produce cart", "one\n");
-  expect((await asShop("consume cart --group till --from beginning --until-end")).stdout).toBe("one\n");
-  expect(await asShop("topic create other")).toMatchObject(ending(1, "topic-authorization-failed"));
+  await asStore("topic create cart");
+  await asStore("produce cart", "one\n");
+  expect((await asStore("consume cart --group till --from beginning --until-end")).stdout).toBe("one\n");
+  expect(await asStore("topic create other")).toMatchObject(ending(1, "topic-authorization-failed"));
   // Such a user may not create others, and the refusal leaves no file.
-  expect((await asShop(`user create eve --client-file ${folder.path}/eve.properties`)).exitCode).toBe(1);
+  expect((await asStore(`user create eve --client-file ${folder.path}/eve.properties`)).exitCode).toBe(1);
   expect(existsSync(`${folder.path}/eve.properties`)).toBe(false);
 });
 

@@ -57,15 +57,13 @@ async function expectRelayedClient(reader: Reader, { clients }: Hosts): Promise<
 }
 
 /** What the page does not set is as safe as if it did. */
-async function expectSafeDefaults(reader: Reader, { all, clients }: Hosts): Promise<void> {
+async function expectSafeDefaults(reader: Reader, { clients }: Hosts): Promise<void> {
   const ofShop = "--command-config shop.properties";
   await reader.type(clients, `! weir topic create salaries ${ofShop}`, ["weir: ... (topic-authorization-failed)"]);
   await reader.type(clients, "! weir topic list --command-property sasl.mechanism=PLAIN", ["weir: ...PLAIN..."]);
   await reader.type(clients, "stat -c %a shop.properties", ["600"]);
   const ports = Array.from({ length: BROKERS_PER_MACHINE }, (_, index) => 9192 + index);
   for (const port of ports) await reader.type(clients, `bash -c ': < /dev/tcp/${toPageAddress(1)}/${port}'`);
-  // A command finds the service's WAL from another folder.
-  await reader.type(all[0]!, "! weir wal evacuate --config /etc/weir/weir.properties", ["weir: .../var/lib/weir/weir-data/wal..."]);
 }
 
 /** The admin machine runs Prometheus with the page's configuration. */

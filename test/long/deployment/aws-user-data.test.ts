@@ -94,7 +94,7 @@ machineTest(
       );
     }
     const { host } = first;
-    const brokers = async (): Promise<string> => (await runOn(host, "weir cluster brokers")).stdout;
+    const brokers = async (): Promise<string> => (await runOn(host, "weir cluster brokers --wide")).stdout;
     await waitUntil("both zones have a broker", async () => (await brokers()).match(/:9092 +zone-[ab] .* s3:/g)?.length === 2);
     await waitUntil("the second one writes to a zone bucket", async () =>
       /^weir_wal_side_fast 1$/m.test((await runOn(second.host, "curl --silent 127.0.0.1:8080/metrics")).stdout),
@@ -155,7 +155,7 @@ machineTest(
       VOLUMES.map((volume, index) => new RegExp(`${address}:${9092 + index} .* serving +\\S*block:${volume}\\b.* on broker .* zone `)),
     );
     await waitUntil("each WAL survives the loss of its zone", async () => {
-      const { stdout } = await runOn(host, "weir cluster brokers");
+      const { stdout } = await runOn(host, "weir cluster brokers --wide");
       return rows.every((row) => row.test(stdout));
     });
     await waitUntil(

@@ -91,7 +91,9 @@ class Reader {
   /** `weir wal setup` needs udev and systemd, so the volume is only formatted. */
   async setUp(host: Host): Promise<void> {
     const [, indented = ""] = /```properties\n(.*?) *```/s.exec(readSection("clouds.md", "### Three machines with EBS")) ?? [];
-    const settings = indented.replace(/^ +/gm, "").replace("broker.rack=us-east-1a", `broker.rack=${host.zone}`);
+    // The hosts share one network, so a zone's subnet is the address of its host.
+    const subnets = this.#hosts.all.map(({ zone, address }) => `${zone}=${address}/32`).join();
+    const settings = indented.replace(/^ +/gm, "").replace(/(?<=^zone\.subnets=).*/m, subnets);
     await prepareEmptyMachine(host);
     const script = [
       "apt-get install ./weir_0.8.0_amd64.deb",
@@ -217,7 +219,8 @@ testIf(whyNot === undefined, whyNot ?? "")(
     await using hosts = await Hosts.create({ wal: "auto", fastBuckets: false });
     using _journals = { [Symbol.dispose]: () => keepJournals(hosts) };
     const reader = new Reader(hosts, volumes);
-    await Promise.all(volumes.map(async () => reader.setUp(await hosts.add())));
+    const machines = await Promise.all(volumes.map(() => hosts.add()));
+    await Promise.all(machines.map((host) => reader.setUp(host)));
 
     for (const step of steps) await reader.follow(step);
     for (const [, report = ""] of page.matchAll(/--report (\S+)/g)) expect(readdirSync(hosts.all[0]!.diskPath)).toContain(report);

@@ -82,9 +82,7 @@ testIf(hasWeir, weirMissing)(
       machine: expect.stringMatching(/^warning: broker.capacity applies to each of the 2 brokers/),
       "free space": expect.stringMatching(/^failed: creating 2 new WAL files in /),
       "device throughput": expect.stringMatching(/^ok: 200 MB\/s by machine.volume.bytes.per.second; .* 100 MB\/s .* 2 brokers/),
-      "ports to open": expect.stringMatching(
-        `^ok: TCP ${port}-${port + 1} for clients, a random port for other brokers \\(give peer.listener`,
-      ),
+      "ports to open": expect.stringMatching(`^ok: TCP ${port}-${port + 1} for clients, ${port + 100}-${port + 101} for other brokers`),
     });
   },
   180_000,

@@ -83,7 +83,7 @@ test("super.users alone stops the start only in an earlier release's cluster tha
   const find = (image: ClusterImage, ...lines: string[]) => findLockOut(load({ lines }).config, image)?.code;
   const makeOpen = (level: number) => makeImage(level, ...ACL_LIST.map((acl) => ACLS.record(acl, undefined) as MetadataRecord));
   const admin = "super.users=User:admin";
-  expect(find(makeOpen(19), admin)).toBe("upgrade-authorizer");
+  expect([find(makeOpen(19), admin), find(new ClusterImage(emptyParts(CLUSTER_ID)), admin)]).toEqual(["upgrade-authorizer", undefined]);
   expect([find(makeImage(19), admin), find(makeOpen(20), admin), find(makeOpen(19))]).toEqual([undefined, undefined, undefined]);
   for (const name of ["", SECURED["authorizer.class.name"]])
     expect(find(makeOpen(19), admin, `authorizer.class.name=${name}`)).toBeUndefined();
