@@ -1,5 +1,11 @@
 /** Tracks how long quotas throttle each user's record requests over HTTP at one broker. */
 import type { Clock } from "../../../base/clock.ts";
+import { tryReadUserName } from "../../../config/topics/tenant-names.ts";
+import type { MapSource } from "../../../metadata/maps/metadata-map.ts";
+import { findTenantOfMember } from "../../../metadata/maps/tenants.ts";
+import { QUOTAS } from "../../../security/quota-entity.ts";
+import { QuotaLimits } from "../../../security/quota-limits.ts";
+import { CLIENT_ID } from "../../users/user-clients.ts";
 import { ApiProblem } from "../problems.ts";
 
 export function busy(what: string): ApiProblem {
@@ -20,9 +26,20 @@ export class RecordLimits {
    * That would not slow an HTTP client, because a new HTTP connection gets new Kafka connections.
    */
   readonly #throttleEndsMs = new Map<string, number>();
+  readonly #getQuotas = QUOTAS.derive((image) => new QuotaLimits(image));
 
   constructor(clock: Clock) {
     this.#clock = clock;
+  }
+
+  /** Returns whether a quota, or a rate of its tenant, applies to this principal's writes over HTTP. */
+  limitsWrites(image: MapSource, principal: string): boolean {
+    const { produced, requestTime } = this.#getQuotas(image);
+    const user = tryReadUserName(principal) ?? principal;
+    const { produceBytesPerSecond, requestPercentage } = findTenantOfMember(image, principal)?.limits ?? {};
+    return (
+      (produced.find(user, CLIENT_ID) ?? requestTime.find(user, CLIENT_ID) ?? produceBytesPerSecond ?? requestPercentage) !== undefined
+    );
   }
 
   noteThrottle(principal: string, throttleMs: number): void {

@@ -16,7 +16,6 @@ import { writing } from "../../../client/plain-errors.ts";
 import { splitBySize } from "../../../client/producer.ts";
 import { ErrorCodes } from "../../../protocol/error-codes.ts";
 import { buildBatch, type RecordInput } from "../../../protocol/records.ts";
-import { readQuotas } from "../../../security/quota-entity.ts";
 import type { ConsoleServices } from "../../console-services.ts";
 import type { ApiProblem } from "../problems.ts";
 import type { RecordOutcome } from "./produce-schemas.ts";
@@ -95,8 +94,9 @@ export class RecordWriter {
       writes.push({ bytes: batch.length, run: async () => (await this.#writeBatch(first, 0, batch)) && this.#writeInOrder(rest) });
     }
     // A quota pauses the connection after the first request that exceeds it. Requests behind that one would time out, and end as "unknown".
-    const hasQuotas = readQuotas(this.#order.services.metadata.image).next().done !== true;
-    for (const together of groupBySize(writes, hasQuotas ? REQUEST_BYTES : Number.POSITIVE_INFINITY, ({ bytes }) => bytes))
+    const { services, limits, principal } = this.#order;
+    const isLimited = limits.limitsWrites(services.metadata.image, principal);
+    for (const together of groupBySize(writes, isLimited ? REQUEST_BYTES : Number.POSITIVE_INFINITY, ({ bytes }) => bytes))
       await Promise.all(together.map(({ run }) => run()));
   }
 
