@@ -25,7 +25,7 @@ import { TableSchemas, type TableSchemasParts } from "./table-schemas.ts";
  */
 const MAX_JOB_MS = 15 * 60_000;
 /** How many jobs may have begun without having a worker. */
-const JOBS_WITHOUT_WORKER = 32;
+export const JOBS_WITHOUT_WORKER = 32;
 const MAX_HISTORIES = 1_000;
 const BUFFERS = { retainedBytes: 4 * 1024 ** 2, idleMs: 2_000 };
 

@@ -4,6 +4,8 @@ import { unreachable } from "../../../../src/peer/peer-network.ts";
 import { SHORT_JOB_MS } from "../../../../src/table/jobs/convert-attempt.ts";
 import type { JobCall } from "../../../../src/table/jobs/job-call.ts";
 import { type JobClientParts, MAX_OPEN_CALLS } from "../../../../src/table/jobs/job-client.ts";
+import { JOB_ENDED } from "../../../../src/table/jobs/job-context.ts";
+import { JOBS_WITHOUT_WORKER } from "../../../../src/table/jobs/job-host.ts";
 import { LEASE_MS } from "../../../../src/table/jobs/job-server.ts";
 import type { ConvertJob } from "../../../../src/table/jobs/table-job.ts";
 import { CROWDED_MS, FIRST_CROWDED_MS, IDLE_MS } from "../../../../src/table/worker/worker-pool.ts";
@@ -103,6 +105,20 @@ test("a long job ends early only if another table waits", async () => {
     const [first] = await running;
     expect(first!.partitions[0]!.hasMore).toBe(other === "other");
   }
+});
+
+test("a long job also ends early for a table that cannot begin, because the job's own table has all places", async () => {
+  const rig = new JobRig();
+  for (let count = 0; count < 5; count++) await rig.produce([large("v")]);
+  await rig.duringRead(2, () => rig.api.clock.standStill(SHORT_JOB_MS));
+  const first = rig.jobs.run(1, ofTable(rig, "backlog"), NEVER);
+  const ended = new AbortController();
+  const tables = [...Array.from({ length: JOBS_WITHOUT_WORKER }, () => "backlog"), "other"];
+  const others = Promise.allSettled(tables.map((uuid) => rig.jobs.run(1, ofTable(rig, uuid), ended.signal)));
+  const { partitions } = await first;
+  ended.abort(JOB_ENDED);
+  await others;
+  expect(partitions[0]!.hasMore).toBe(true);
 });
 
 test("a broker's drain waits for no table job, wherever that job runs", async () => {
