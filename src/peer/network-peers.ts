@@ -318,7 +318,9 @@ export class NetworkPeers implements PeerNetwork {
 
   private refuse(remoteAddress: string, reason: string, fingerprint?: string): void {
     this.metrics.refusedConnections.add(1);
-    const level = fingerprint !== undefined && this.former.includes(fingerprint) ? "debug" : "warn";
+    // A starting broker listens before it knows the others. They may reach it then, because they still dial its previous process.
+    const isStarting = this.newcomers === undefined && this.clients.size === 0;
+    const level = fingerprint !== undefined && (isStarting || this.former.includes(fingerprint)) ? "debug" : "warn";
     this.options.logger[level]("peer.refused", "a connection to the listener for other brokers (peer.listener) was rejected", {
       address: remoteAddress,
       reason,
