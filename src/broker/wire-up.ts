@@ -392,7 +392,7 @@ function wireServices(early: EarlyParts, status: Status): BrokerParts {
   services.add("handed-over", wireMaintenance(parts, tables.hold));
   const cluster = services.add("ended", wireCluster(parts, early.membership, early.replicas.holder, early.mirror));
   const security = services.add("begun", wireSecurity(parts, early.logins));
-  const registry = services.add("handed-over", wireRegistry(parts, security.authorizer));
+  const registry = services.add("handed-over", wireRegistry(parts, security.authorizer, cluster.admin));
   const relay = services.add("answered", wireRelay(parts, cluster, early.membership));
   services.add("ended", relay?.zoneStores);
   const lag = wireLag(parts, coordinators, cluster, server.applications);

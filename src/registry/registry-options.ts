@@ -12,6 +12,8 @@ export interface RegistryOptions extends CoordinatorOptions {
    * state. It is undefined if the lock on the broker's WAL already rules out a failover.
    */
   readonly confirmations: Pick<Confirmations, "noteArrival" | "confirm"> | undefined;
+  /** Resolves to true when every running broker has this broker's metadata, or to false at the monotonic time `endMs`. */
+  readonly awaitPropagation: (endMs: number) => Promise<boolean>;
   readonly authorizer: Authorizer;
   /** The version of this program. */
   readonly release: { readonly version: string; readonly commitId: string };

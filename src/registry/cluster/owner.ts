@@ -30,12 +30,6 @@ const TOPIC: NewTopic = {
   ]),
 };
 
-/**
- * An HTTP write does not ask the registry while its broker does not know `_schemas`. So the first schema waits until the other brokers have
- * polled the metadata log twice, in case they have missed the push of the new topic.
- */
-const SPREAD_MS = 500;
-
 export class Owner {
   readonly #options: RegistryOptions;
   readonly #shards: ShardSet<RegistryShard>;
@@ -86,9 +80,7 @@ export class Owner {
   answerWithoutTopic(call: RegistryCall): Promise<RegistryReply> {
     const state = new RegistryState();
     const create = async (): Promise<never> => {
-      const { clock, metadata } = this.#options;
       await this.#shards.findOwner("");
-      if (metadata.readOn() !== undefined) await clock.sleep(SPREAD_MS);
       throw notNow(`${SCHEMAS_TOPIC} is being created`);
     };
     return this.#route(call, async () => ({ state, change: (plan) => plan({ assignId: create, write: create }) }));

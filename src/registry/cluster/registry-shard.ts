@@ -4,6 +4,8 @@
  * Invariants
  * - The state in memory changes only by replaying durable records, including those that this class wrote. So the same code handles a load,
  *   a write and a topic that another registry writes.
+ * - The first record is written only when every running broker knows `_schemas`. So a broker without that topic may conclude that there are
+ *   no schemas, as a write over HTTP does.
  * - Changes run one at a time, each on the state at the log's end.
  * - The partition's leader epoch fences writes. A leader that was replaced while it waited for the schema parser cannot append.
  */
@@ -38,6 +40,8 @@ const MAX_WAITING_CHANGES = 256;
  * up in memory.
  */
 const JOIN_READ_WITHIN_MS = 5_000;
+/** The first change waits this long for the other brokers. It then fails with that cause, and its broker retries it. */
+const PROPAGATION_MS = 2_000;
 
 const GONE = `${SCHEMAS_TOPIC} is no longer on this broker`;
 const FOREIGN =
@@ -205,6 +209,10 @@ export class RegistryShard implements LogShard {
         throw new RegistryError("OPERATION_NOT_PERMITTED", LINKED);
       if (!this.#isOwn) throw new RegistryError("OPERATION_NOT_PERMITTED", this.#durableEnd === 0 ? EMPTY : FOREIGN);
       if (this.#log.log.highWatermark < this.#log.log.logEndOffset) await this.#options.storage.whenDurable();
+      if (this.#log.log.logEndOffset === 0 && !(await this.#options.awaitPropagation(this.#options.clock.monotonicMs() + PROPAGATION_MS)))
+        throw notNow(
+          `a broker has not confirmed that it knows the new topic ${SCHEMAS_TOPIC}, and \`weir cluster brokers\` shows which is silent`,
+        );
       await this.#catchUp();
       const plannedAt = this.#offset;
       const checkTurn = (): void => {

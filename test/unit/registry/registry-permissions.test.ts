@@ -276,6 +276,7 @@ test("a broker serves a cached schema only to those who may read it now", async 
     ownership: new Ownership({ metadata: api.metadata, nodeId: 1 }),
     peers: peers as RegistryOptions["peers"],
     confirmations: undefined,
+    awaitPropagation: async () => true,
     getDecoder: makeInProcessDecoder,
     release: { version: "0.0.0", commitId: "0" },
     onBug,

@@ -50,6 +50,8 @@ export class RegistryWorld {
   /** So many answers to broker 2 are lost. */
   lostReplies = 0;
   isConfirmed = true;
+  /** Whether all brokers have the metadata of broker 1. */
+  isPropagated = true;
   api!: ApiHarness;
   owner!: Registry;
   other!: Registry;
@@ -68,7 +70,9 @@ export class RegistryWorld {
 
   #start(): void {
     this.api = new ApiHarness(this.#settings, this.storage, this.metadata);
-    const shared = { ...this.api.services, getDecoder: () => this.decoder, release: { version: "1.2.3", commitId: "0123abcd" }, onBug };
+    const awaitPropagation = async () => this.isPropagated;
+    const release = { version: "1.2.3", commitId: "0123abcd" };
+    const shared = { ...this.api.services, awaitPropagation, getDecoder: () => this.decoder, release, onBug };
     const peers = {
       handle: (_call: string, handler: (from: number, call: RegistryCall) => Promise<RegistryReply>) => {
         this.#serve = handler;

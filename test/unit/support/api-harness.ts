@@ -243,6 +243,7 @@ export class ApiHarnessOver<Held extends Storage> {
         ...shared,
         peers,
         confirmations: parts.fencing?.confirmations,
+        awaitPropagation: async () => true,
         release: { version: "0.0.0", commitId: "0" },
         getDecoder: () => decoder,
       }),

@@ -41,7 +41,8 @@ export async function openEncoders(scope: UserScope, query: ProduceQuery, topic:
   let codec: RecordCodec | undefined;
   const getCodec = () => (codec ??= openCodec(scope));
   const { clock, metadata } = scope.services;
-  // Without its topic, the registry would wait for the next poll of the metadata log before it says that it has no subjects.
+  // Without its topic, the registry would wait for the next poll of the metadata log before it says that it has no subjects. It
+  // stores no schema until all brokers know that topic (`registry/cluster/registry-shard.ts`).
   const registry = metadata.image.getTopic(SCHEMAS_TOPIC) && new RegistryClient(askAsUser(scope));
   const schemas = new TopicSchemas(topic, { registry, getCodec, clock });
   const open = async (part: RecordPart): Promise<RecordEncoder | undefined> => {

@@ -180,3 +180,20 @@ test("an empty topic that a consumer has created is not taken for that of anothe
   world.metadata.addTopic("_schemas", 3, {});
   expect((await world.ask("POST /subjects/s/versions", { schema: A })).body.message).toContain("weir topic delete _schemas");
 });
+
+test("a cluster's first schema is stored only when all brokers know the registry's topic, and later ones do not wait", async () => {
+  const world = new RegistryWorld();
+  world.isPropagated = false;
+  // The first request creates the topic, and the second finds it.
+  for (const at of [world.owner, world.other]) {
+    const { status, body } = await world.ask("POST /subjects/s/versions", { schema: record("a:int") }, at);
+    expect([status, body.message]).toEqual([500, expect.stringContaining("has not confirmed")]);
+  }
+  expect(world.listRecords()).toEqual([]);
+  const waiting = world.begin("POST /subjects/s/versions", { schema: record("a:int") });
+  await world.pass(5_000);
+  world.isPropagated = true;
+  expect(await world.finish(waiting)).toMatchObject({ status: 200, body: { id: 1 } });
+  world.isPropagated = false;
+  expect(await world.register("t", record("b:int"))).toBe(2);
+});
