@@ -61,9 +61,9 @@ export function wireLogins({ config, world, metadata, server }: RegisteredParts,
     tokens,
     checkEveryMs: config.getNumber("delegation.token.expiry.check.interval.ms"),
     deadlineMs: config.getNumber("request.timeout.ms"),
-    endLogins: () => server.endInvalidLogins(),
+    endLogins: () => server.checkLogins(),
   });
-  CREDENTIALS.onChange(metadata, () => server.endInvalidLogins());
+  CREDENTIALS.onChange(metadata, () => server.checkLogins());
   TOKENS.onChange(metadata, () => expiry.tokensChanged());
   const tasks = new PeriodicTasks(world);
   const setUpUsers = async (firstUsers: readonly FirstUser[]): Promise<void> => {
@@ -90,7 +90,7 @@ function followTenants({ metadata, server }: RegisteredParts, { isEnabled }: Aut
     const present = new Set(TENANTS.resources(metadata.image));
     const added = present.difference(known);
     known = present;
-    server.endInvalidLogins();
+    server.checkLogins();
     server.endMemberLogins(added);
   };
   // Check the existing connections once now. Clients may have authenticated with certificates while the broker was starting and did not

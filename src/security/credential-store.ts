@@ -90,6 +90,11 @@ export class CredentialStore {
     return user === NOBODY ? undefined : CREDENTIALS.get(image, [user, mechanism]);
   }
 
+  /** Returns a text that changes whenever this credential is set or deleted. It is as secret as the credential. */
+  getVersion(user: string, mechanism: ScramMechanism): string | undefined {
+    return CREDENTIALS.getText(this.#metadata.image, [user, mechanism]);
+  }
+
   /**
    * Returns a fake credential for a user who does not exist. It is always the same and looks like a real one, so that nobody learns which
    * users exist. No password matches it.

@@ -33,7 +33,10 @@ export function makeLogin<Connection extends LoginConnection>(
     // If the user's tenant has too many connections, Weir's CLI gets an authentication error that says so. Other clients are only
     // disconnected, because they would not retry after a failed authentication.
     findObjection: (principal) => (connection.usesStoredNames ? shared.findCrowding?.(principal, listener) : undefined),
-    setGroups: (groups) => (connection.groups = groups),
+    authenticated(groups) {
+      connection.groups = groups;
+      activity.checkPassword();
+    },
     failed({ reason, fault, user, advice }) {
       activity.noteFailedLogin({ reason, fault, remedy: advice?.remedy }, user);
       shared.logins.failures.note({ remote, listener, reason, user, ...advice });

@@ -351,8 +351,9 @@ export class KafkaServer {
     return this.closing.signal;
   }
 
-  /** Ends the connections whose user or delegation token no longer exists. */
-  endInvalidLogins(): void {
+  /** Ends the connections whose user or delegation token no longer exists, and notes those whose password has been changed. */
+  checkLogins(): void {
+    for (const { activity } of this.connections) activity.checkPassword();
     const ended = [...this.connections].filter(({ login }) => login?.isValid === false);
     if (ended.length === 0) return;
     for (const connection of ended) {

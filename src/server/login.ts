@@ -71,10 +71,8 @@ export interface LoginEvents {
    * for the first authentication.
    */
   findObjection?(principal: string): LoginRefusal | undefined;
-  /**
-   * Sets the user's authorization groups. It is called after each authentication, before `done`, because a new token may have other groups.
-   */
-  setGroups(groups: readonly string[] | undefined): void;
+  /** Called after each authentication, before `done`, with the user's authorization groups. A new token may have other groups. */
+  authenticated(groups: readonly string[] | undefined): void;
   failed(failure: FailedLogin): void;
   /**
    * Called if the broker cannot check the credentials now, just before it would respond with a failure. Kafka's clients never retry that
@@ -87,6 +85,7 @@ interface Session {
   readonly mechanism: string;
   readonly principal: string;
   readonly isValid: () => boolean;
+  readonly hasOldPassword: (() => boolean) | undefined;
   readonly isByToken: boolean;
   /** The end of the session, by the monotonic clock. */
   readonly endsMs: number;
@@ -137,6 +136,11 @@ export class Login implements LoginPort {
   /** False once the authenticated user or its delegation token has been deleted. */
   get isValid(): boolean {
     return this.#session?.isValid() ?? true;
+  }
+
+  /** True if the user's password has been changed since the last authentication. The session continues. */
+  get hasOldPassword(): boolean {
+    return this.#session?.hasOldPassword?.() === true;
   }
 
   /** Makes the connection end after its next response. */
@@ -223,15 +227,15 @@ export class Login implements LoginPort {
   }
 
   #begin(mechanism: string, step: SaslStep & { readonly kind: "done" }): LoginAnswer {
-    const { principal, message, expiresAtMs, isValid, isByToken = false } = step;
+    const { principal, message, expiresAtMs, isValid, hasOldPassword, isByToken = false } = step;
     const { clock, failures } = this.#rules;
     const maxSessionMs = this.#listener.maxSessionMs[mechanism] ?? 0;
     const longestMs = maxSessionMs > 0 ? maxSessionMs : Number.POSITIVE_INFINITY;
     const sessionMs = Math.min(longestMs, expiresAtMs === undefined ? longestMs : expiresAtMs - clock.wallMs());
     const isFirst = this.#session === undefined;
-    this.#session = { mechanism, principal, isValid, isByToken, endsMs: clock.monotonicMs() + sessionMs };
+    this.#session = { mechanism, principal, isValid, hasOldPassword, isByToken, endsMs: clock.monotonicMs() + sessionMs };
     failures.countSuccess();
-    this.#events.setGroups(step.groups);
+    this.#events.authenticated(step.groups);
     if (isFirst) this.#events.done(principal);
     return { kind: "done", message, sessionMs: sessionMs === Number.POSITIVE_INFINITY ? 0 : Math.max(1, Math.floor(sessionMs)) };
   }

@@ -67,6 +67,12 @@ export interface TopicSource {
   readonly topicRules: { get(topic: TopicView): Pick<BatchRules, "maxMessageBytes" | "brokerLimit"> & TimeRules };
 }
 
+export interface ConnectionName {
+  readonly principal: string;
+  readonly clientId: string | null;
+  readonly host: string;
+}
+
 export const getErrorName = (code: number): string => errorInfo(code)?.name ?? String(code);
 
 export class Applications {
@@ -84,6 +90,8 @@ export class Applications {
    * rebalance history does not have it.
    */
   findDeparture: (groupId: string, memberId: string) => RebalanceCause | undefined = () => undefined;
+  /** The open connections whose user's password has been changed since they authenticated. */
+  readonly withOldPassword = new Set<{ readonly name: ConnectionName }>();
   readonly fetchPositions = new FetchPositions();
   readonly writtenTopics: WrittenTopics;
   readonly #all = new Map<string, Application>();
@@ -305,6 +313,6 @@ export function toConnectionError(error: string): ErrorKey {
 }
 
 /** Returns an application's key in the table of applications. Clients without a client id are told apart by their host address. */
-function toKey(principal: string | null, clientId: string | null, host: string): string {
+export function toKey(principal: string | null, clientId: string | null, host: string): string {
   return JSON.stringify([principal && cutText(principal), clientId && cutText(clientId), clientId === null ? host : ""]);
 }

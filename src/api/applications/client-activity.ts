@@ -28,7 +28,7 @@ import type { WrittenError } from "../../protocol/writer.ts";
 import { AclResource, type Denial } from "../../security/authorizer.ts";
 import type { Throttling } from "../../security/quotas.ts";
 import { type Application, cutText, type TopicUse } from "./application.ts";
-import { type Applications, getErrorName, toConnectionError } from "./applications.ts";
+import { type Applications, type ConnectionName, getErrorName, toConnectionError } from "./applications.ts";
 import { type ConnectionFailure, explainConnectionFailure, explainThrottling } from "./connection-reasons.ts";
 import { getErrorKind } from "./error-kinds.ts";
 import { explainError } from "./error-reasons.ts";
@@ -62,7 +62,7 @@ export interface ObservedClient {
   readonly clientSoftwareName: string;
   readonly clientSoftwareVersion: string;
   readonly rack?: string | undefined;
-  readonly login?: { readonly isDone: boolean } | undefined;
+  readonly login?: { readonly isDone: boolean; readonly hasOldPassword?: boolean } | undefined;
 }
 
 /** A request whose response is ready. */
@@ -228,8 +228,22 @@ export class ClientActivity {
     this.#noteFailure(isKnown ? principal : null, "CONNECTION_CLOSED", failure);
   }
 
+  /** Notes whether the connection's password is out of date. It is called after each authentication, and when users have changed. */
+  checkPassword(): void {
+    const { withOldPassword } = this.#applications;
+    if (!this.#isEnded && this.#client.login?.hasOldPassword === true) withOldPassword.add(this);
+    else withOldPassword.delete(this);
+  }
+
+  /** The connection's user and host, with the client id under which its application is listed. */
+  get name(): ConnectionName {
+    const { principal, host, clientId } = this.#client;
+    return { principal: cutText(principal), host, clientId: this.#application === undefined ? clientId : this.#application.clientId };
+  }
+
   end(): void {
     this.#isEnded = true;
+    this.checkPassword();
     this.#positions?.end();
     const application = this.#application;
     if (application !== undefined && this.#produceCount > 0 && this.#produceCount <= 2) {

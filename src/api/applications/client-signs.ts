@@ -4,15 +4,22 @@
  * are not filtered by ACLs.
  */
 import type { TopicView } from "../../metadata/cluster-metadata.ts";
-import type { MetadataOnlyFields, OldTimestampFields, TopicWritesFields } from "../../protocol/clients/client-findings-report.ts";
+import type {
+  MetadataOnlyFields,
+  OldPasswordFields,
+  OldTimestampFields,
+  TopicWritesFields,
+} from "../../protocol/clients/client-findings-report.ts";
 import { type ApplicationName, TOOL_CLIENT_IDS } from "../../protocol/clients/clients-report.ts";
 import { type Application, REMEMBERED_MS } from "./application.ts";
-import type { Applications } from "./applications.ts";
+import { type Applications, toKey } from "./applications.ts";
 import { WRITE_WINDOW_MS } from "./topic-writes.ts";
 import { getExpiredBeforeMs, isLikeSeconds } from "./written-records.ts";
 
 /** An application that has produced or fetched within this time proves that its host can reach the advertised address of its listener. */
 const REACHED_MS = 60_000;
+
+const HOSTS_MAX = 20;
 
 const toName = ({ principal, clientId, addresses }: Application): ApplicationName => ({ principal, clientId, addresses: [...addresses] });
 
@@ -63,6 +70,15 @@ export function listOldTimestamps(applications: Applications): (OldTimestampFiel
     }
   }
   return found.sort((left, right) => left.agoMs - right.agoMs);
+}
+
+/** Lists the applications that have connections with an old password. Only the hosts of those connections are named. */
+export function listOldPasswords({ withOldPassword }: Applications): OldPasswordFields[] {
+  const names = withOldPassword.values().map(({ name }) => name);
+  return Array.from(Map.groupBy(names, ({ principal, clientId, host }) => toKey(principal, clientId, host)).values(), (same) => {
+    const { principal, clientId } = same[0]!;
+    return { principal, clientId, addresses: [...new Set(same.map(({ host }) => host))].slice(0, HOSTS_MAX), connections: same.length };
+  });
 }
 
 export function listUnevenTopics({ writtenTopics, topics, options }: Applications): string[] {

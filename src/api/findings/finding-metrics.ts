@@ -11,7 +11,7 @@ import { groupTransactions, OLD_TRANSACTION_MS } from "../../protocol/lag/lag-re
 import type { OpenTransactionFields } from "../../protocol/open-transaction.ts";
 import type { Metrics, Series } from "../../telemetry/telemetry.ts";
 import type { Applications } from "../applications/applications.ts";
-import { listOldTimestamps } from "../applications/client-signs.ts";
+import { listOldPasswords, listOldTimestamps } from "../applications/client-signs.ts";
 import type { LagSources } from "../services.ts";
 import { Silenced, type SilencedSources } from "./silenced.ts";
 
@@ -74,6 +74,9 @@ export class FindingMetrics {
       ...dropExplained(ofOffsets, ofHistory).map(gradeGroupFinding),
       ...this.#transactions.filter((each) => !silenced.hasTransaction(each)).map(gradeTransaction),
       ...Array.from(new Set(old.map(({ topic }) => topic)), (): Grade => ({ code: "topic-old-timestamps", severity: "warning" })),
+      ...listOldPasswords(applications)
+        .filter(({ clientId }) => !silenced.hasClient("client-old-password", clientId))
+        .map((): Grade => ({ code: "client-old-password", severity: "warning" })),
     ];
   }
 }

@@ -13,7 +13,14 @@ import {
   type ClientFindingsRequest,
   type PartitionWritersFields,
 } from "../../protocol/clients/client-findings-report.ts";
-import { listMetadataOnly, listOldTimestamps, listUnevenTopics, listWriters, reportWrites } from "../applications/client-signs.ts";
+import {
+  listMetadataOnly,
+  listOldPasswords,
+  listOldTimestamps,
+  listUnevenTopics,
+  listWriters,
+  reportWrites,
+} from "../applications/client-signs.ts";
 import { sampleKeys } from "../applications/key-samples.ts";
 import { Silenced } from "../findings/silenced.ts";
 import { PERMISSIONS, type Right } from "../permissions.ts";
@@ -45,9 +52,11 @@ export const CLIENT_FINDINGS_SERVICE: OwnService<Services, ClientFindingsRequest
     const { applications, metadata, clock, decompress } = services;
     const [isVisible, maySee] = [getVisibility(services, context, DESCRIBE_OWN_TOPIC), getApplicationVisibility(services, context)];
     const findTopic = (name: string): TopicView | undefined => (isVisible(name) ? metadata.image.getTopic(name) : undefined);
-    const { candidates } = request;
+    const { candidates, principal } = request;
     const isWanted = (topic: string): boolean => (candidates?.topic ?? topic) === topic && isVisible(topic);
-    const metadataOnly = candidates === undefined || candidates.topic !== undefined ? [] : listMetadataOnly(applications);
+    const asksForClients = candidates !== undefined && candidates.topic === undefined;
+    const metadataOnly = asksForClients ? listMetadataOnly(applications) : [];
+    const oldPasswords = asksForClients || principal !== undefined ? listOldPasswords(applications) : [];
     const oldTimestamps = candidates === undefined ? [] : listOldTimestamps(applications);
     const uneven = candidates === undefined ? [] : listUnevenTopics(applications);
 
@@ -75,6 +84,11 @@ export const CLIENT_FINDINGS_SERVICE: OwnService<Services, ClientFindingsRequest
       metadataOnly: takeFirst(
         metadataOnly.filter(({ application }) => maySee(application) && !silenced.hasClient("client-only-metadata", application.clientId)),
       ),
+      oldPasswords: oldPasswords
+        .filter(maySee)
+        .filter((each) =>
+          principal === undefined ? !silenced.hasClient("client-old-password", each.clientId) : each.principal === principal,
+        ),
       oldTimestamps: takeFirst(
         oldTimestamps.filter(
           ({ topic, application }) => isWanted(topic) && !silenced.hasClient("topic-old-timestamps", application.clientId),

@@ -13,7 +13,7 @@ import type { Attention } from "../admin/attention.ts";
 
 /** Matches the codes of health findings whose messages contain only names and numbers. These messages go into a bug report unchanged. */
 const PLAIN_FINDING =
-  /^(?:partitions-(?:offline|held|opening)|figures-partial|findings-partial|takeover|tables-unchecked|table-gap|wal-(?:volatile|filling)|broker-(?:failed|lost|silent|leaving|slow|notice|unwritable|unreadable|unproven|unreachable|keyless|kept-empty)|group-[a-z-]+|topic-(?:uneven|old-timestamps|restoring)|client-only-metadata|transaction-(?:old|hanging))(?:-more)?$/;
+  /^(?:partitions-(?:offline|held|opening)|figures-partial|findings-partial|takeover|tables-unchecked|table-gap|wal-(?:volatile|filling)|broker-(?:failed|lost|silent|leaving|slow|notice|unwritable|unreadable|unproven|unreachable|keyless|kept-empty)|group-[a-z-]+|topic-(?:uneven|old-timestamps|restoring)|client-(?:only-metadata|old-password)|transaction-(?:old|hanging))(?:-more)?$/;
 /**
  * Matches the codes of health findings whose message has a prefix such as "Broker 1 warns: ", followed by the broker's own text. Only the
  * text after the prefix is shortened for a bug report.

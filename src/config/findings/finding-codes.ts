@@ -17,6 +17,7 @@ export const FINDING_CODES = [
   "topic-old-timestamps",
   "topic-uneven",
   "client-only-metadata",
+  "client-old-password",
 ] as const;
 
 export type FindingCode = (typeof FINDING_CODES)[number];

@@ -1,6 +1,6 @@
 /**
- * One broker's observations of clients that have a problem but get no error: they only ask for metadata, write expired timestamps, or write
- * nearly everything to one partition. `client/admin/findings/client-findings.ts` evaluates them.
+ * One broker's observations of clients that have a problem but get no error: they only ask for metadata, use an old password, write expired
+ * timestamps, or write nearly everything to one partition. `client/admin/findings/client-findings.ts` evaluates them.
  *
  * One broker cannot tell whether a client or a topic is busy at another broker. So there are up to three rounds of requests. First, each
  * broker names the clients and topics that look suspect to it. Then all brokers report what they know about those. Last, record keys are
@@ -9,7 +9,7 @@
 import { checked, json, ownCall, pickStrings } from "../own-tags.ts";
 import type { ApplicationName } from "./clients-report.ts";
 
-/** The maximum length of each list in a request or a response. */
+/** The maximum length of each list in a request or a response, except `oldPasswords`. */
 export const CLIENT_FINDINGS_MAX = 50;
 /**
  * A broker counts the records that are produced to each topic in periods of this length, to detect unevenly written topics. The last
@@ -29,6 +29,12 @@ export interface MetadataOnlyFields {
   readonly requests: number;
   /** How long ago the application sent its first Metadata request. */
   readonly forMs: number;
+}
+
+/** An application's open connections that authenticated before their user's password was changed, and the hosts of those connections. */
+export interface OldPasswordFields extends ApplicationName {
+  readonly principal: string;
+  readonly connections: number;
 }
 
 export interface OldTimestampFields {
@@ -84,10 +90,12 @@ export interface PartitionWritersFields extends PartitionName {
 /** A request for a broker's observations of clients. Each field is optional, and asks for a different part of `ClientFindingsAnswer`. */
 export interface ClientFindingsRequest {
   /**
-   * Asks for the clients and topics that look suspect to this broker: `metadataOnly`, `oldTimestamps` and `uneven` in the response. `topic`
-   * limits them to one topic.
+   * Asks for the clients and topics that look suspect to this broker: `metadataOnly`, `oldPasswords`, `oldTimestamps` and `uneven` in the
+   * response. `topic` limits them to one topic.
    */
   readonly candidates?: { readonly topic?: string | undefined } | undefined;
+  /** Asks for the `oldPasswords` of only this user, including silenced ones. */
+  readonly principal?: string | undefined;
   /** Asks whether these applications do more than request metadata (`isWorking` in the response). */
   readonly applications?: readonly ApplicationName[] | undefined;
   /** Asks for the recent record counts of these topics (`writes` in the response). */
@@ -98,6 +106,8 @@ export interface ClientFindingsRequest {
 
 export interface ClientFindingsAnswer {
   readonly metadataOnly: readonly MetadataOnlyFields[];
+  /** It is complete, and the broker's table of applications limits its length. Releases up to 0.7.0 do not send it. */
+  readonly oldPasswords?: readonly OldPasswordFields[];
   readonly oldTimestamps: readonly OldTimestampFields[];
   /** The topics in which, by this broker's counts, one partition gets nearly all records. */
   readonly uneven: readonly string[];
@@ -122,8 +132,9 @@ function pickObjects(list: unknown): Record<string, unknown>[] {
 
 export const CLIENT_FINDINGS_CALL = ownCall(
   10_191,
-  checked<ClientFindingsRequest>(({ candidates, applications, topics, partitions }) => ({
+  checked<ClientFindingsRequest>(({ candidates, principal, applications, topics, partitions }) => ({
     candidates: candidates === undefined ? undefined : { topic: pickText(Object(candidates).topic) ?? undefined },
+    principal: pickText(principal) ?? undefined,
     applications: pickObjects(applications).map(({ principal, clientId, addresses }) => ({
       principal: pickText(principal),
       clientId: pickText(clientId),

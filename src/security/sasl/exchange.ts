@@ -55,6 +55,8 @@ export type SaslStep =
       readonly isByToken?: boolean;
       /** Returns false once the user or the token no longer exists. The connection is then closed. */
       readonly isValid: () => boolean;
+      /** Returns true once the stored credential that this login was checked against has been replaced or deleted. */
+      readonly hasOldPassword?: (() => boolean) | undefined;
     }
   | (LoginRefusal & {
       readonly kind: "failed";

@@ -45,10 +45,13 @@ export class PlainExchange implements SaslExchange {
     const { store, listed } = this.#options;
     const listedPassword = listed.get(user);
     const isListed = listedPassword !== undefined && isSameSecret(digest(listedPassword), digest(password));
+    // The version is read before the password is hashed, because the password may be changed meanwhile.
+    const version = store.getVersion(user, chooseMechanism(store, user));
+    const hasOldPassword = (): boolean => !isListed && store.getVersion(user, chooseMechanism(store, user)) !== version;
     const isStored = !isListed && (await this.#isStoredPassword(user, password));
     const isValid = isListed ? (): boolean => true : (): boolean => store.has(user);
     if ((isListed || isStored) && isValid()) {
-      return { kind: "done", message: new Uint8Array(0), principal: `User:${user}`, isValid };
+      return { kind: "done", message: new Uint8Array(0), principal: `User:${user}`, isValid, hasOldPassword };
     }
     const isKnown = listedPassword !== undefined || store.has(user);
     const failure = { kind: "failed", answer: "Authentication failed: Invalid username or password" } as const;
@@ -57,12 +60,16 @@ export class PlainExchange implements SaslExchange {
 
   async #isStoredPassword(user: string, password: string): Promise<boolean> {
     const { store, hasher } = this.#options;
-    const stored = SCRAM_MECHANISMS.findLast((mechanism) => store.find(user, mechanism) !== undefined);
-    const mechanism = stored ?? USUAL;
+    const mechanism = chooseMechanism(store, user);
     const { salt, iterations, storedKey } = store.find(user, mechanism) ?? store.makeDecoy(user, mechanism);
     const saltedPassword = await hasher.salt(mechanism, password, salt, iterations);
     return isSameSecret(makeCredential(mechanism, { saltedPassword, salt, iterations }).storedKey, storedKey);
   }
+}
+
+/** Returns the mechanism of the stored credential that a user's password is checked against. */
+function chooseMechanism(store: CredentialStore, user: string): ScramMechanism {
+  return SCRAM_MECHANISMS.findLast((mechanism) => store.find(user, mechanism) !== undefined) ?? USUAL;
 }
 
 /** Hashes a password, so that two passwords of different lengths can be compared in constant time. */

@@ -39,6 +39,7 @@ interface Account {
    */
   readonly credential: ScramCredential | ((challenge: Challenge) => Promise<ScramCredential>);
   readonly isValid: () => boolean;
+  readonly hasOldPassword?: () => boolean;
   /** The expiry time of a delegation token. This field and `groups` are set only if the client authenticates with such a token. */
   readonly expiresAtMs?: number;
   readonly groups?: readonly string[] | undefined;
@@ -104,8 +105,10 @@ export class ScramExchange implements SaslExchange {
 
   #findUser(user: string): Account | undefined {
     const { store } = this.#options;
-    const credential = store.find(user, this.mechanism);
-    return credential && { principal: `User:${user}`, credential, isValid: () => store.has(user) };
+    const { mechanism } = this;
+    const [credential, version] = [store.find(user, mechanism), store.getVersion(user, mechanism)];
+    const hasOldPassword = (): boolean => store.getVersion(user, mechanism) !== version;
+    return credential && { principal: `User:${user}`, credential, isValid: () => store.has(user), hasOldPassword };
   }
 
   #findToken(tokenId: string): Account | undefined {
@@ -130,13 +133,13 @@ export class ScramExchange implements SaslExchange {
     if (Buffer.from(binding, "base64").toString() !== header) return this.#fail("the last SCRAM message is malformed");
     const signed = `${firstMessages},${withoutProof}`;
     if (account === undefined) return this.#refuse(UNKNOWN_USER);
-    const { principal, groups, isValid, expiresAtMs } = account;
+    const { principal, groups, isValid, hasOldPassword, expiresAtMs } = account;
     const credential = typeof account.credential === "function" ? await account.credential(challenge) : account.credential;
     if (!this.#isProof(credential, signed, Buffer.from(proof, "base64"))) return { ...this.#refuse(WRONG_PASSWORD), user: name };
     if (!isValid()) return expiresAtMs === undefined ? this.#refuse(UNKNOWN_USER) : this.#fail("the delegation token has expired");
     const signature = Buffer.from(sign(this.mechanism, credential.serverKey, signed)).toString("base64");
     const ofToken = expiresAtMs === undefined ? {} : { expiresAtMs, groups, isByToken: true };
-    return { kind: "done", message: Buffer.from(`v=${signature}`), principal, isValid, ...ofToken };
+    return { kind: "done", message: Buffer.from(`v=${signature}`), principal, isValid, hasOldPassword, ...ofToken };
   }
 
   #isProof({ storedKey }: ScramCredential, signed: string, proof: Uint8Array): boolean {

@@ -10,8 +10,11 @@ const missing = whyNoTour ?? (hasWeir ? "needs openssl" : weirMissing);
 testIf(hasWeir && hasTool("openssl") && whyNoTour === undefined, missing)(
   "a broker with TLS and two users is there after ten commands",
   async () => {
-    // The commands for Kerberos need a KDC, and run in long/kerberos/.
-    const page = readPage("security.md").replace(readSection("security.md", "## Kerberos"), "");
+    // The commands for Kerberos need a KDC, and run in long/kerberos/. Those for rotation need a cluster, and run in nightly/security/.
+    const page = ["## Kerberos", "## Rotation"].reduce(
+      (text, heading) => text.replace(readSection("security.md", heading), ""),
+      readPage("security.md"),
+    );
     expect(readBlocks(page)[0]?.lines.length).toBeLessThanOrEqual(10);
     const findings = await typePage(page, async (shell) => {
       // Neither passwords nor the secret key are in the log or in the process list.

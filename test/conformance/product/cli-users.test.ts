@@ -2,6 +2,7 @@
 import { afterAll, beforeAll, expect, test } from "bun:test";
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { Kafka, logLevel } from "kafkajs";
+import { askUntil } from "../../support/local-brokers.ts";
 import { TemporaryFolder } from "../../support/temporary.ts";
 import { TerminalRun } from "../../support/terminal.ts";
 import { runTool, testIf } from "../../support/tools.ts";
@@ -110,6 +111,50 @@ testWeir("a user is created, listed with its role, given a new password and dele
   expect(deleted.stderr).toContain("the ACLs of billing stay");
   expect(deleted).toMatchObject({ ...ending(1, 'there is no user "nobody"'), stdout: "deleted user billing\n" });
   expect(await canLogIn("billing", password)).toBe(false);
+});
+
+testWeir("a new password names the running clients that have the old one, until they reconnect", async () => {
+  await run(["user", "create", "job"], "first");
+  await using running = new AsyncDisposableStack();
+  const connect = async (mechanism: string, password: string) => {
+    const sasl = { mechanism: mechanism as "plain", username: "job", password };
+    const admin = new Kafka({ brokers: [weir.bootstrap], clientId: `${mechanism}-${password}`, sasl, logLevel: logLevel.NOTHING }).admin();
+    running.defer(() => admin.disconnect());
+    await admin.connect();
+    return admin;
+  };
+  const listOld = async (): Promise<string[]> => {
+    const { applications } = JSON.parse((await run(["cluster", "clients", "--user", "job", "--problems", "--output", "json"])).stdout);
+    return applications.map(({ clientId }: { clientId: string }) => clientId);
+  };
+  const [plain, scram] = [await connect("plain", "first"), await connect("scram-sha-256", "first")];
+  await run(["user", "create", "bystander"], "other");
+  expect(await listOld()).toEqual([]);
+
+  const changed = await run(["user", "set-password", "job"], "second");
+  expect(changed).toMatchObject({ exitCode: 0, stdout: "set the password of user job\n" });
+  expect(changed.stderr).toContain("client plain-first at 127.0.0.1 has 1 connection with the old password");
+  expect(changed.stderr).toContain("2 applications will fail at the next connection");
+  await Promise.all([connect("plain", "second"), connect("scram-sha-512", "second")]);
+  expect(await listOld()).toEqual(["plain-first", "scram-sha-256-first"]);
+  const login = { headers: { authorization: `Basic ${btoa("root:root-secret")}` } };
+  expect(await weir.metrics(login)).toContain('weir_findings{code="client-old-password",severity="warning"} 2');
+  expect((await run(["user", "set-password", "bystander"], "another")).stderr).toBe("");
+  await scram.describeCluster();
+  await Promise.all([plain.disconnect(), scram.disconnect()]);
+  await askUntil(listOld, (left) => left.length === 0);
+
+  // The user changes its own password, so the command cannot log in again afterwards.
+  await run(["acl", "grant", "admin", "--user", "job"]);
+  const file = `${folder.path}/job.properties`;
+  writeFileSync(file, "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN\nsasl.username=job\nsasl.password=second");
+  const words = ["user", "set-password", "job", "--generate", "--output", "json", "--bootstrap-server", weir.bootstrap];
+  const own = await runTool([weirExecutable, ...words, "--command-config", file], { timeoutMs: TIMEOUT_MS });
+  const old = (clientId: string) => ({ principal: "User:job", clientId, addresses: ["127.0.0.1"], connections: 1 });
+  expect(JSON.parse(own.stdout).oldPassword).toEqual({
+    applications: ["plain-second", "scram-sha-512-second"].map(old),
+    uncheckedBrokers: [],
+  });
 });
 
 testWeir("mistakes change no user, and no error repeats a password", async () => {

@@ -115,7 +115,7 @@ test("a login that fails because of the tenant does not blame the password, what
     };
     const events = {
       done: () => {},
-      setGroups: () => {},
+      authenticated: () => {},
       failed: () => {},
       undecided: () => {},
       findObjection: (principal: string) => crowding.findRefusal(principal, "A"),

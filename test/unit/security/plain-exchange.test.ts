@@ -30,6 +30,14 @@ test("a stored and a listed user log in, nobody else", async () => {
   expect(await logIn("alice\0bob\0pw")).toBe("the client's authorization id names another user");
   for (const message of ["", "\0alice", "\0alice\0", "\0\0secret", "\0a\0b\0c"])
     expect(await logIn(message)).toBe("the PLAIN message is malformed");
+
+  // PLAIN prefers SCRAM-SHA-512, so a new credential of that kind replaces the password. It does not concern a listed user.
+  const steps = await Promise.all(["\0alice\0secret", "\0bob\0pw"].map((text) => new PlainExchange(options).step(Buffer.from(text))));
+  const listOld = () => steps.map((step) => step.kind === "done" && step.hasOldPassword?.());
+  expect(listOld()).toEqual([false, false]);
+  const other = { mechanism: "SCRAM-SHA-512", credential: { ...credential, salt: Buffer.from("other") } } as const;
+  for (const user of ["alice", "bob"]) await store.change(user, [other], 1000);
+  expect(listOld()).toEqual([true, false]);
 });
 
 test("a JAAS line is read as Java reads it", () => {

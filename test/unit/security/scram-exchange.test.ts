@@ -60,6 +60,17 @@ test.each(["SCRAM-SHA-256", "SCRAM-SHA-512"] as const)("%s: our client logs in w
   expect(await logIn("nobody", "pässword")).toMatchObject({ kind: "failed", reason: "unknown user", fault: "unknown-user" });
 });
 
+test("a password that is changed during the exchange counts as old", async () => {
+  const options = await makeOptions({ alice: "secret" });
+  const client = new ScramClient("SCRAM-SHA-256", { user: "alice", password: "secret" }, "nonce");
+  const exchange = new ScramExchange("SCRAM-SHA-256", options);
+  const challenge = await exchange.step(client.first());
+  const credential = { ...options.store.find("alice", "SCRAM-SHA-256")!, salt: Buffer.from("other") };
+  await options.store.change("alice", [{ mechanism: "SCRAM-SHA-256", credential }], 1000);
+  const end = await exchange.step(await client.answer(challenge.message ?? new Uint8Array()));
+  expect(end.kind === "done" && end.hasOldPassword?.()).toBe(true);
+});
+
 test("a recorded login cannot be repeated, and a header cannot be changed", async () => {
   const options = await makeOptions({ alice: "secret" });
   const client = new ScramClient("SCRAM-SHA-256", { user: "alice", password: "secret" }, "nonce");

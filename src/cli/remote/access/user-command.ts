@@ -4,18 +4,22 @@ import { toShellWord } from "../../../base/text/shell-word.ts";
 import { toUserName } from "../../../base/text/typed-name.ts";
 import { escapeControls, ignoreTrouble, invalidValue, keepTrouble, nonRetryable, type Trouble, usage } from "../../../base/trouble.ts";
 import { createAcls, everythingOf, findAcls } from "../../../client/admin/acl-requests.ts";
+import { describeUnchecked, type OldPasswords, readOldPasswords } from "../../../client/admin/findings/old-passwords.ts";
 import { summarizeRoles } from "../../../client/admin/roles.ts";
 import { deleteUser, readUsers, type ScramUser, setPassword } from "../../../client/admin/users.ts";
 import type { KafkaClient } from "../../../client/kafka-client.ts";
 import { PasswordHasher } from "../../../security/sasl/password-hasher.ts";
 import { MAX_ITERATIONS, MIN_ITERATIONS, randomText, SCRAM_MECHANISMS, type ScramMechanism } from "../../../security/scram.ts";
-import { renderJson, renderTable } from "../../output.ts";
+import { counted, renderJson, renderTable } from "../../output.ts";
 import { writeLine } from "../../terminal.ts";
 import type { BrokerFlags, BrokerSession } from "../broker-session.ts";
+import { CELL_CHARACTERS, escapeInvisible, showClientId, showFirst } from "../client-text.ts";
 import { reportDeletions } from "../outcomes.ts";
 import { ClientFile } from "./client-file.ts";
 import { readNewPassword } from "./password-input.ts";
 import { planRoles, type RoleWords } from "./role-command.ts";
+
+const NAMED_APPLICATIONS = 10;
 
 export interface PasswordRequest {
   readonly passwordFile?: string;
@@ -75,17 +79,47 @@ export async function createUser(session: BrokerSession, given: string, request:
   // The user comes last. If an earlier step fails, the same command can be repeated.
   using file = clientFile === undefined ? undefined : new ClientFile(clientFile, request, { name, credentials }, password);
   if (granted.length > 0) await createAcls(client, granted);
-  await store(session, { name, credentials }, password, request, { created: true }, "created user");
+  await setPassword(client, new PasswordHasher(), { name, credentials }, password);
   file?.keep();
+  const shown = request.generate ? password : undefined;
+  await print(
+    output === "json" ? renderJson({ user: name, created: true, credentials, password: shown }) : renderStored("created user", name, shown),
+  );
   if (before !== undefined && before.length > 0) warn(`the new user has ACLs already; \`weir acl roles --user ${word}\` shows them`);
   else if (before !== undefined && granted.length === 0 && output === "table")
     writeLine(2, `next: weir acl grant ROLE --user ${word} --topic TOPIC`);
 }
 
 export async function changePassword(session: BrokerSession, given: string, request: PasswordRequest): Promise<void> {
-  const user = await readUser(session.client, parseName(given));
-  const credentials = chooseCredentials(request, user.credentials);
-  await store(session, { name: user.name, credentials }, await choosePassword(session, request), request, {}, "set the password of user");
+  const { client, output, print, warn } = session;
+  const { name, credentials: present } = await readUser(client, parseName(given));
+  const credentials = chooseCredentials(request, present);
+  const password = await choosePassword(session, request);
+  const nodeIds = await client.retrying(() => client.listBrokers());
+  const read = () => readOldPasswords(client, `User:${name}`, nodeIds);
+  const isOwn = name === client.options.login?.user;
+  // The command cannot log in after it has changed its own password. So it connects to all brokers now, and leaves itself out below.
+  if (isOwn) await read();
+  await setPassword(client, new PasswordHasher(), { name, credentials }, password);
+  const shown = request.generate ? password : undefined;
+  if (output !== "json") await print(renderStored("set the password of user", name, shown));
+  const found = await read();
+  const applications = found.applications.filter(({ clientId }) => !isOwn || clientId !== client.options.clientId);
+  const oldPassword = { ...found, applications };
+  if (output === "json") await print(escapeInvisible(renderJson({ user: name, credentials, password: shown, oldPassword })));
+  for (const warning of listWarnings(name, oldPassword)) warn(warning);
+}
+
+function listWarnings(user: string, { applications, uncheckedBrokers }: OldPasswords): string[] {
+  const unchecked = uncheckedBrokers.length > 0 ? [describeUnchecked(uncheckedBrokers)] : [];
+  if (applications.length === 0) return unchecked;
+  const named = applications.slice(0, NAMED_APPLICATIONS).map(({ clientId, addresses, connections }) => {
+    const who = `client ${showClientId(clientId, CELL_CHARACTERS)} at ${showFirst(addresses)}`;
+    return `${who} has ${counted(connections, "connection")} with the old password`;
+  });
+  const command = `weir cluster clients --user ${toShellWord(user)} --problems`;
+  const advice = `${counted(applications.length, "application")} will fail at the next connection, unless restarted with the new password; \`${command}\` lists them`;
+  return [...named, advice, ...unchecked];
 }
 
 export async function deleteUsers(session: BrokerSession, given: readonly string[], { ifExists, force }: Removal): Promise<number> {
@@ -121,19 +155,8 @@ async function choosePassword({ client, warn }: BrokerSession, request: Password
   return password;
 }
 
-async function store(
-  { client, output, print }: BrokerSession,
-  user: ScramUser,
-  password: string,
-  request: PasswordRequest,
-  fields: object,
-  done: string,
-) {
-  await setPassword(client, new PasswordHasher(), user, password);
-  const { name, credentials } = user;
-  const shown = request.generate ? password : undefined;
-  const text = `${done} ${escapeControls(name)}\n${shown === undefined ? "" : `password: ${shown}\n`}`;
-  await print(output === "json" ? renderJson({ user: name, ...fields, credentials, password: shown }) : text);
+function renderStored(done: string, name: string, password: string | undefined): string {
+  return `${done} ${escapeControls(name)}\n${password === undefined ? "" : `password: ${password}\n`}`;
 }
 
 /**

@@ -62,9 +62,10 @@ export function addUserSubcommands(program: Command, run: Run): void {
   withScopeOptions(create).action((name: string, flags: BrokerFlags & Creation) =>
     run(flags, async (session) => (await load()).createUser(session, name, flags)),
   );
-  withPasswordOptions(user.command("set-password <name>").description("change a password; open connections stay")).action(
-    (name: string, flags: BrokerFlags & PasswordRequest) =>
-      run(flags, async (session) => (await load()).changePassword(session, name, flags)),
+  withPasswordOptions(
+    user.command("set-password <name>").description("change a password, and name the clients that still use the old one"),
+  ).action((name: string, flags: BrokerFlags & PasswordRequest) =>
+    run(flags, async (session) => (await load()).changePassword(session, name, flags)),
   );
   addRemote(user, "delete <names...>", "delete users, and end their connections and tokens; ACLs stay")
     .option("--if-exists", "do not fail if a user does not exist", false)

@@ -1,6 +1,6 @@
 /**
  * Diagnoses problems of client applications from the reports of all brokers: records with old timestamps, topics with one overloaded
- * partition, and clients that only ask for metadata.
+ * partition, old passwords, and clients that only ask for metadata.
  */
 import {
   CLIENT_FINDINGS_CALL,
@@ -19,6 +19,7 @@ import { askBroker } from "../../own-calls.ts";
 import { tryInTime } from "../ask-brokers.ts";
 import { describeMetadataOnly, describeOldTimestamps, describeUneven, isKeyless, type UnevenTopic } from "./describe-client-findings.ts";
 import type { Finding } from "./finding.ts";
+import { addOldPasswords, describeOldPassword, describeUnchecked } from "./old-passwords.ts";
 
 /**
  * If a topic's records have no keys, up to this many bytes that go to a single partition are not reported as an uneven load. Java's sticky
@@ -38,17 +39,24 @@ export async function readClientFindings(kafka: KafkaClient, filter: FindingsReq
   if (filter.group !== undefined) return [];
   const ask = async (nodeId: number, request: ClientFindingsRequest) =>
     askBroker(await kafka.broker(nodeId), CLIENT_FINDINGS_CALL, request);
-  return gatherFindings((request) => Promise.all(brokers.map((id) => tryInTime(kafka.options.clock, ask(id, request)))), filter.topic);
+  return gatherFindings(
+    (request) => Promise.all(brokers.map((id) => tryInTime(kafka.options.clock, ask(id, request)))),
+    brokers,
+    filter.topic,
+  );
 }
 
 /**
- * Collects the findings about producers and connections. If any broker does not respond, only records with old timestamps are reported,
- * because the other findings need all brokers' reports.
+ * Collects the findings about producers and connections. `ask` returns the responses in the order of `brokers`. If any broker does not
+ * respond, only old timestamps and old passwords are reported, because the other findings need all brokers' reports.
  */
-export async function gatherFindings(ask: AskBrokers, topic?: string): Promise<Finding[]> {
+export async function gatherFindings(ask: AskBrokers, brokers: readonly number[], topic?: string): Promise<Finding[]> {
   const first = await ask({ candidates: { topic } });
   const allOld = first.flatMap((answer) => answer?.oldTimestamps ?? []);
-  const old = Array.from(Map.groupBy(allOld, (each) => each.topic).values(), describeOldTimestamps);
+  const old = [
+    ...Array.from(Map.groupBy(allOld, (each) => each.topic).values(), describeOldTimestamps),
+    ...(topic === undefined ? judgePasswords(first, brokers) : []),
+  ];
   if (!isComplete(first)) return old;
   const allSuspects = first.flatMap(({ metadataOnly }) => metadataOnly);
   const suspects = [...Map.groupBy(allSuspects, ({ application }) => toApplicationId(application)).values()].slice(0, CLIENT_FINDINGS_MAX);
@@ -60,6 +68,15 @@ export async function gatherFindings(ask: AskBrokers, topic?: string): Promise<F
   const isIdle = (_: readonly MetadataOnlyFields[], at: number): boolean => second.every(({ isWorking }) => isWorking[at] === false);
   const uneven = topics.flatMap((name) => judgeWrites(name, second) ?? []);
   return [...old, ...suspects.filter(isIdle).map(describeMetadataOnly), ...(await explainUneven(ask, uneven))];
+}
+
+/** A broker that does not respond at all gets no note here, because `readLagAttention` names it. */
+function judgePasswords(answers: Answers, brokers: readonly number[]): Finding[] {
+  const findings = addOldPasswords(answers.flatMap((answer) => answer?.oldPasswords ?? [])).map(describeOldPassword);
+  const unchecked = brokers.filter((_, at) => answers[at] !== undefined && answers[at].oldPasswords === undefined);
+  if (unchecked.length === 0) return findings;
+  const [message, remedy] = [describeUnchecked(unchecked), "Releases before 0.8.0 do not report them."];
+  return [...findings, { severity: "info", code: "findings-partial", message, remedy, broker: null, applications: [] }];
 }
 
 function isComplete(answers: Answers): answers is readonly ClientFindingsAnswer[] {

@@ -24,6 +24,7 @@ const CODES: Readonly<Record<string, readonly [what: string, remedy: string]>> =
   "group-began-at-end": ["groups that began at the end", LOOK_AT_CLIENTS],
   "topic-old-timestamps": ["topics whose records expire at once", LOOK_AT_CLIENTS],
   "topic-uneven": ["topics with one busy partition", LOOK_AT_CLIENTS],
+  "client-old-password": ["clients with an old password", LOOK_AT_CLIENTS],
   "client-only-metadata": ["clients that only ask for metadata", LOOK_AT_CLIENTS],
 };
 

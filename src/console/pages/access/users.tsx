@@ -168,6 +168,9 @@ function PasswordDialog({ user, isOwn, onSubmit, onClose }: PasswordDialogProps)
         value={repeated}
         onChange={setRepeated}
       />
+      {user !== undefined && (
+        <p>Running clients fail at their next connection, until they have the new password. The Clients page lists them.</p>
+      )}
       {isOwn && <Notice tone="warning">This is your own password. You will have to log in again.</Notice>}
     </FormDialog>
   );

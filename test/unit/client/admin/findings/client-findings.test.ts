@@ -29,6 +29,8 @@ class Cluster {
   /** User:bob may describe topics. */
   seesTopics = false;
   silenced: string[] = [];
+  /** The second broker responds like 0.7.0. */
+  isSecondEarlier = false;
 
   async run(seconds: number, act: (second: number) => unknown = () => {}): Promise<this> {
     for (let second = 0; second < seconds; second++) {
@@ -41,9 +43,13 @@ class Cluster {
   find(topic?: string) {
     const ask = (request: ClientFindingsRequest) => [
       this.#ask(this.one, request),
-      this.isSecondSilent ? undefined : this.#ask(this.two, request),
+      this.isSecondSilent
+        ? undefined
+        : this.#ask(this.two, request).then(({ oldPasswords, ...rest }) =>
+            this.isSecondEarlier ? rest : { ...rest, oldPasswords: oldPasswords! },
+          ),
     ];
-    return gatherFindings((request) => Promise.all(ask(request)), topic);
+    return gatherFindings((request) => Promise.all(ask(request)), [1, 2], topic);
   }
 
   #ask({ applications, clock }: Rig, request: ClientFindingsRequest) {
@@ -284,5 +290,54 @@ describe("topic-old-timestamps", () => {
     const cluster = new Cluster();
     act(cluster.one, cluster.one.clock.wallMs());
     expect(await cluster.find()).toEqual([]);
+  });
+});
+
+describe("old passwords", () => {
+  function logIn(rig: Rig, clientId: string, hasOldPassword: boolean, more = {}) {
+    const login = { isDone: true, hasOldPassword };
+    const { activity } = rig.connect(clientId, { login, ...more }).produce();
+    activity.checkPassword();
+    return { login, activity };
+  }
+
+  test("only an application's old connections count, at all brokers, until they close or log in again", async () => {
+    const cluster = new Cluster();
+    const [closed, renewed] = [logIn(cluster.one, "shop", true), logIn(cluster.two, "shop", true, { host: "10.0.0.2" })];
+    logIn(cluster.one, "shop", false, { host: "10.0.0.3" });
+    logIn(cluster.one, "billing", false);
+    const message = 'Client "shop" at 10.0.0.1, 10.0.0.2 has 2 connections that logged in before the password of "alice" was changed.';
+    const { id } = addApplications([cluster.one.find("shop")], 0)[0]!;
+    expect(await cluster.find()).toMatchObject([{ code: "client-old-password", severity: "warning", message, applications: [{ id }] }]);
+    expect(await cluster.find("orders")).toEqual([]);
+    closed.activity.end();
+    // A login can complete after its connection has closed.
+    closed.activity.checkPassword();
+    expect(await cluster.find()).toMatchObject([{ message: expect.stringContaining("at 10.0.0.2 has 1 connection ") }]);
+    renewed.login.hasOldPassword = false;
+    renewed.activity.checkPassword();
+    expect(await cluster.find()).toEqual([]);
+  });
+
+  test("a user without DESCRIBE on the cluster sees only its own, and a silenced application is left out", async () => {
+    const cluster = new Cluster();
+    logIn(cluster.one, "of-alice", true);
+    logIn(cluster.one, "of-bob", true, { principal: "User:bob" });
+    const list = async () => (await cluster.find()).map(({ applications }) => applications[0]!.clientId);
+    expect(await list()).toEqual(["of-alice", "of-bob"]);
+    cluster.isOperator = false;
+    expect(await list()).toEqual(["of-bob"]);
+    cluster.silenced = ["client-old-password:application:of-bob"];
+    expect(await list()).toEqual([]);
+  });
+
+  test("a broker of an earlier release counts as unchecked, and a silent one hides no other's finding", async () => {
+    const cluster = new Cluster();
+    logIn(cluster.one, "shop", true);
+    cluster.isSecondEarlier = true;
+    const unchecked = { code: "findings-partial", message: "The connections of broker 2 were not checked for old passwords." };
+    expect(await cluster.find()).toMatchObject([{ code: "client-old-password" }, unchecked]);
+    cluster.isSecondSilent = true;
+    expect(await cluster.find()).toMatchObject([{ code: "client-old-password" }]);
   });
 });
