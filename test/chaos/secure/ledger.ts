@@ -1,16 +1,26 @@
-/** The application on librdkafka in a secured cluster's runs (`../python/ledger.py`): deployed again with other settings, its history judged as that of the load. */
+/** The application in a secured cluster's runs (`../python/ledger.py` or `Ledger.java`): deployed again with other settings, its history judged as that of the load. */
 import { join } from "node:path";
+import { javaProgram, kafkaPeerHome, SHORT_LIVED } from "../../conformance/support/clients.ts";
+import { compileJava } from "../../support/compile-java.ts";
 import { python, whyNoPythonClient } from "../../support/installed-tools.ts";
 import { LineProgram } from "../../support/line-program.ts";
+import { repositoryRoot } from "../../support/tools.ts";
 import { checkGroup, checkReread, type Run } from "../cluster/check-history.ts";
 
-const program = join(import.meta.dir, "..", "python", "ledger.py");
+export const LIBRDKAFKA_LEDGER = [python, join(import.meta.dir, "..", "python", "ledger.py")];
 const partitions = 4;
 const deadlineMs = 60_000;
 
 const missing = whyNoPythonClient("confluent-kafka");
 export const hasLedger = missing === undefined;
 export const noLedger = missing ?? "";
+
+/** Compiles the application on Java, and resolves with its command. */
+export async function prepareJavaLedger(): Promise<readonly string[]> {
+  const classes = join(repositoryRoot, "build", "conformance", "Ledger");
+  await compileJava(classes, join(kafkaPeerHome, "tools-lib", "*"), join(import.meta.dir, "Ledger.java"));
+  return javaProgram("tools", classes, "Ledger", ["-Xmx256m", ...SHORT_LIVED]);
+}
 
 interface Partition {
   readonly acknowledged: Run[];
@@ -21,7 +31,11 @@ interface Partition {
 }
 
 export class Ledger {
-  readonly topic = "ledger";
+  readonly topic: string;
+  readonly #command: readonly string[];
+  /** The longest time without a write or a read in one partition, within one run of the program. */
+  readonly #pausesMs = { wrote: 0, read: 0 };
+  readonly #lastMs = new Map<string, number>();
   readonly #partitions: Partition[] = Array.from({ length: partitions }, () => ({
     acknowledged: [],
     failed: [],
@@ -34,6 +48,18 @@ export class Ledger {
   #running: LineProgram | undefined;
   #isReady = Promise.withResolvers<void>();
 
+  constructor(topic = "ledger", command: readonly string[] = LIBRDKAFKA_LEDGER) {
+    this.topic = topic;
+    this.#command = command;
+  }
+
+  get figures() {
+    const count = (list: "acknowledged" | "failed" | "group"): number =>
+      this.#partitions.flatMap((partition) => partition[list]).reduce((sum, run) => sum + run.count, 0);
+    const pauses = { writePauseMs: Math.round(this.#pausesMs.wrote), readPauseMs: Math.round(this.#pausesMs.read) };
+    return { acknowledged: count("acknowledged"), read: count("group"), failed: count("failed"), reports: this.#errors.length, ...pauses };
+  }
+
   /** Ends the running one in order first. */
   async deploy(settings: Readonly<Record<string, string>>): Promise<void> {
     await this.#stop();
@@ -43,7 +69,8 @@ export class Ledger {
   /** Resolves when it can be ended in order, or has ended. */
   async #start(settings: Readonly<Record<string, string>>, next: string): Promise<void> {
     this.#isReady = Promise.withResolvers();
-    this.#running = new LineProgram([python, program, this.topic, JSON.stringify(settings), next], (line) => this.#take(line));
+    this.#lastMs.clear();
+    this.#running = new LineProgram([...this.#command, this.topic, JSON.stringify(settings), next], (line) => this.#take(line));
     await Promise.race([this.#isReady.promise, this.#running.exited]);
   }
 
@@ -57,7 +84,7 @@ export class Ledger {
     const started = performance.now();
     while (this.#partitions.some(({ read }, index) => read < (ends[index] ?? 0))) {
       if (performance.now() - started > deadlineMs)
-        throw new Error(`the application on librdkafka does not work: ${this.#running?.errors}`);
+        throw new Error(`the application of ${this.topic} does not work: ${this.#errors.slice(-10)} ${this.#running?.errors}`);
       await Bun.sleep(20);
     }
   }
@@ -69,7 +96,7 @@ export class Ledger {
     await this.#waitRead(this.#partitions.map(({ end }) => end));
     await this.#stop();
     const findings = this.#partitions.flatMap((partition, index) => checkGroup(index, partition));
-    return [...this.#errors, ...findings].map((finding) => `librdkafka: ${finding}`);
+    return [...this.#errors, ...findings].map((finding) => `${this.topic}: ${finding}`);
   }
 
   async kill(): Promise<void> {
@@ -81,9 +108,16 @@ export class Ledger {
     if (code !== undefined && code !== 0) this.#errors.push(`ended with ${code}: ${this.#running?.errors}`);
   }
 
+  #notePause(kind: "wrote" | "read", key: string): void {
+    const nowMs = performance.now();
+    this.#pausesMs[kind] = Math.max(this.#pausesMs[kind], nowMs - (this.#lastMs.get(key) ?? nowMs));
+    this.#lastMs.set(key, nowMs);
+  }
+
   #take(line: string): void {
     const [kind, index, number, detail] = line.split(" ");
     const partition = this.#partitions[Number(index)];
+    if (kind === "wrote" || kind === "read") this.#notePause(kind, `${kind} ${index}`);
     if (kind === "ready") this.#isReady.resolve();
     else if (kind === "next") this.#next = index ?? "";
     else if (kind === "wrote" && partition !== undefined) {
