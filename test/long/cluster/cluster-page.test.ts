@@ -4,7 +4,7 @@ import type { Host } from "../../chaos/hosts/host.ts";
 import { CLUSTER_PREFIX, Hosts, whyNoHosts } from "../../chaos/hosts/hosts.ts";
 import { prepareEmptyMachine, whyNoEmptyMachine } from "../../conformance/docs/empty-machine.ts";
 import { findBroken } from "../../conformance/docs/tour.ts";
-import { readSection } from "../../support/manual.ts";
+import { readPage, readSection } from "../../support/manual.ts";
 import { mustRunTool, testIf } from "../../support/tools.ts";
 
 const MACHINES = ["first", "second", "third"];
@@ -13,7 +13,7 @@ const BLOCK_TIMEOUT_MS = 300_000;
 
 const portTable = readSection("production.md", "## 1. Machines and buckets");
 const setUp = readSection("production.md", "## Three machines in ten commands");
-const loss = readSection("try-on-your-cloud.md", "### In a cluster without disks");
+const loss = readPage("../test/long/cluster/machine-loss.md");
 
 interface Step {
   /** Indexes into `MACHINES`. */

@@ -28,7 +28,7 @@ function readPath(): string {
   const [first, second, last] = readPage("production.md").split(/^## (?:3\. .*|9\. .*|Clients)$/m);
   const [keys, powerCut] = [
     readSection("production.md", "## Without a role"),
-    readSection("try-on-your-cloud.md", "### In the production cluster"),
+    readSection("try-on-your-cloud.md", "## In the production cluster"),
   ];
   return `${first}${keys}\n${second}${powerCut}${last}`;
 }

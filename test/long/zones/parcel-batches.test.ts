@@ -13,7 +13,7 @@ const TOPIC = "orders";
 testIf(hasWeir && hasKafkaTools, hasWeir ? noKafkaTools : weirMissing)(
   "small batches need a parcel for each five, and those of the documented batch.size do not",
   async () => {
-    const documented = /batch\.size=(\d+)/.exec(readSection("scaling.md", "### How relaying works"))?.[1];
+    const documented = /batch\.size=(\d+)/.exec(readSection("cost.md", "## Parcels"))?.[1];
     await using cluster = await ZonedBrokers.start(["a", "b"], { settings: { "zone.subnets": "b=127.0.0.0/8", ...ALWAYS_PARCELS } });
     await cluster.createTopic(TOPIC, [OWNER]);
     const countParcels = async (batchSize: number): Promise<number> => {

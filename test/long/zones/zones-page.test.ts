@@ -1,10 +1,10 @@
-/** "Traffic between zones" of docs/scaling.md on hosts in three zones. The first line of each `sh` block says where it runs. */
+/** The settings of docs/scaling.md and the commands of relayed-clients.md in three zones. Each block's first line says where it runs. */
 import { expect } from "bun:test";
 import { dirname } from "node:path";
 import { waitUntil } from "../../chaos/cluster/stage.ts";
 import { Hosts, whyNoHosts, ZONES } from "../../chaos/hosts/hosts.ts";
 import { findBroken } from "../../conformance/docs/tour.ts";
-import { readSection } from "../../support/manual.ts";
+import { readPage, readSection } from "../../support/manual.ts";
 import { sumSamples } from "../../support/metric-samples.ts";
 import { testIf } from "../../support/tools.ts";
 import { weirExecutable } from "../../support/weir-process.ts";
@@ -14,7 +14,7 @@ const whyNot = whyNoHosts();
 testIf(whyNot === undefined, whyNot ?? "")(
   "the commands of the page relay records between three zones, and print what it says",
   async () => {
-    const page = readSection("scaling.md", "## Traffic between zones");
+    const page = readSection("scaling.md", "## Traffic between zones") + readPage("../test/long/zones/relayed-clients.md");
     await using hosts = await Hosts.create({ wal: "s3", zones: true });
     const brokers = await Promise.all(ZONES.map((zone) => hosts.add(zone)));
     const withAddresses = (text: string): string =>

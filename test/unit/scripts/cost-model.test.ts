@@ -283,8 +283,8 @@ describe("the program", () => {
     expect(readPage("images/cost.svg")).toBe(`${renderCostModel(["--chart"])}\n`);
   });
 
-  test("gives the figures in the text of docs/cost.md", () => {
-    const page = readPage("cost.md");
+  test("gives the figures in the text of docs/cost.md and scripts/README.md", () => {
+    const page = readPage("cost.md") + readPage("../scripts/README.md");
     const total = (system: string, args: string): string => `$${findRow(system, `--rates ${args}`).split(" | ").at(-2)}`;
     const three = ["Weir, mirror with `auto:`", "Kafka, tiered storage, `compression.type`"].map((system) =>
       total(system, "100 --fan-out 3"),

@@ -14,7 +14,7 @@ const actions: Readonly<Record<string, string>> = {
   ListObjectsV2Command: "s3:ListBucket",
 };
 
-/** What only `weir doctor` or a directory bucket needs: the page has the permission in its own statement, or beside the policy. */
+/** What only `weir doctor` or a directory bucket needs. The policy has a statement for the doctor, and cost.md adds zone buckets. */
 const optional: Readonly<Record<string, string>> = {
   GetBucketLifecycleConfigurationCommand: "s3:GetLifecycleConfiguration",
   GetBucketVersioningCommand: "s3:GetBucketVersioning",
@@ -28,13 +28,14 @@ interface Policy {
 test("the policy has the actions of the commands that src/ sends, and no others", async () => {
   const wanted = new Set<string>();
   const document = await Bun.file(join(root, "docs/production.md")).text();
+  const costPage = await Bun.file(join(root, "docs/cost.md")).text();
   for await (const path of new Glob("src/**/*.ts").scan(root)) {
     const text = await Bun.file(join(root, path)).text();
     if (!text.includes("@aws-sdk/client-s3")) continue;
     for (const [, command = ""] of text.matchAll(/new (\w+Command)\(/g)) {
       const permission = optional[command];
       if (permission === undefined) wanted.add(actions[command] ?? `unknown: ${command}`);
-      else expect(document).toMatch(new RegExp(`["\`]${permission}["\`]`));
+      else expect(document + costPage).toMatch(new RegExp(`["\`]${permission}["\`]`));
     }
   }
   const policy = JSON.parse(/```json\n([\s\S]+?)```/.exec(document)?.[1] ?? "{}") as Policy;

@@ -40,9 +40,26 @@ test("each of the first alerts exists, and links to the section that its rule na
   expect(text).toContain(`up{job="${/job_name: (\w+)/.exec(path)?.[1]}"}`);
 });
 
-test.each(["production.md", "how-weir-works.md"])("%s shows only the WALs with file:, s3: and auto:", (name) => {
-  const page = readPage(name);
-  const forms = [...page.matchAll(/\bwal=([^\s`]+)/g)].map(([, form]) => form!);
-  expect(forms.filter((form) => !/^(?:file:.*|s3:|mirror:.*,auto:)$/.test(form))).toEqual([]);
-  expect(page.match(/`(?:peer|express|bucket|block|memory):[^`]*`/g)).toBeNull();
+const MAIN_PAGES = [
+  "../README.md",
+  "README.md",
+  "clouds.md",
+  "durability.md",
+  "failures.md",
+  "how-weir-works.md",
+  "kubernetes.md",
+  "production.md",
+  "scaling.md",
+  "try-on-your-cloud.md",
+  "wal.md",
+];
+
+test.each(MAIN_PAGES)("%s shows three kinds of WAL, and leaves parcels and zone buckets to the page on cost", (name) => {
+  const withoutLinks = readPage(name).replaceAll(/\[[^\]]*\]\((?:docs\/)?cost\.md[^)]*\)/g, "");
+  // The README's tables have measured set-ups and other systems.
+  const page = name === "../README.md" ? withoutLinks.replaceAll(/^\|.*$/gm, "") : withoutLinks;
+  const forms = [...page.matchAll(/\bwal=([^\s`']+)/g)].map(([, form]) => form!);
+  expect(forms.filter((form) => !/^(?:(?:file|block):.*|s3:|mirror:.*,auto:)$/.test(form))).toEqual([]);
+  expect(page.match(/[`,](?:peer|express|bucket|memory):|kind: (?:peer|express|mirror-\w+)/g)).toBeNull();
+  expect(page.match(/parcel|zone.?bucket|directory bucket|S3 ?Express/gi)).toBeNull();
 });
