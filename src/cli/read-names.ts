@@ -82,11 +82,11 @@ function warnOfStar(name: string, option: string, command: Command): void {
 
 /**
  * Returns whether `name` is a principal of the form `TENANT.*` whose star really is a wildcard, so that it needs no warning. For example,
- * `pay.*` stands for all users of the tenant `pay`, but only in an ACL on a topic that another tenant shares with them.
+ * `pay.*` stands for all users of the tenant `pay`, but only in an ACL on a topic that is shared with them.
  */
 function namesReaders(name: string, command: Command): boolean {
   const prefix = /^(?:User:)?([a-z0-9]+\.)\*$/.exec(name)?.[1];
   if (prefix === undefined) return false;
   const topics = ["topic", "topicPrefix"].flatMap((option) => listNames(command.getOptionValue(option)));
-  return !["grant", "add"].includes(command.name()) || topics.some((topic) => topic.includes(".") && !topic.startsWith(prefix));
+  return !["grant", "add"].includes(command.name()) || topics.some((topic) => topic !== "*" && !topic.startsWith(prefix));
 }

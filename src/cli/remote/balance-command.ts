@@ -43,7 +43,11 @@ export function renderBalance(report: BalanceReport): string {
     ["brokers wanted", report.brokersWanted],
   ]);
   const rows = report.brokers.map(({ id, rack, partitions, work, capacity, use, longUse, marks, isSaturated }) => {
-    const notes = [...marks, ...(isSaturated ? ["saturated"] : []), ...(work === null ? ["no report"] : [])];
+    const notes = [
+      ...marks.map((mark) => (mark === "operator" ? "kept empty" : mark)),
+      ...(isSaturated ? ["saturated"] : []),
+      ...(work === null ? ["no report"] : []),
+    ];
     return [id, rack, partitions, rate(work), rate(capacity), percent(use), percent(longUse), notes.join(", ")];
   });
   const table = renderTable(["broker", "rack", "partitions", "work", "capacity", "use 10 s", "use 60 s", "notes"], rows);

@@ -1,3 +1,4 @@
+// Watches: src/client/admin/groups src/console/api/groups src/group/lag
 /** A group must stand still for a minute before it counts as stuck, so this takes that long. */
 import { expect } from "bun:test";
 import { browserMissing, canBrowse, launchBrowser, Tab } from "../../support/browser.ts";
