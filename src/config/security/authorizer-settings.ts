@@ -52,10 +52,11 @@ export function getDefaultAuthorizer(config: Pick<Config, "get" | "getStatic">):
 }
 
 /** Throws Trouble "config-bad-value" if a config provider has turned the authorizer off. Only the operator's own empty value means that. */
-export function refuseEmptiedAuthorizer(config: Pick<Config, "getStatic" | "isIndirect">): void {
-  if (config.getStatic(CLASS_NAME) !== "" || !config.isIndirect(CLASS_NAME)) return;
+export function refuseEmptiedAuthorizer(config: Pick<Config, "get" | "isSet" | "isIndirect">): void {
+  const deciding = config.isSet(CLASS_NAME) ? CLASS_NAME : SUPER_USERS;
+  if (config.get(CLASS_NAME) !== "" || !config.isIndirect(deciding)) return;
   const remedy = `set ${CLASS_NAME}=${STANDARD_AUTHORIZER}; if every client is meant to have full access, write ${CLASS_NAME}= without a value`;
-  throw refuse(`a config provider returned an empty ${CLASS_NAME}`, remedy);
+  throw refuse(`a config provider returned an empty ${deciding}`, remedy);
 }
 
 /** Parses `super.users`. Its entries are separated by semicolons, because distinguished names contain commas. */

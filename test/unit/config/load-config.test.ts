@@ -593,6 +593,15 @@ describe("authorizer.class.name", () => {
     const input = overrides("config.providers=env", `authorizer.class.name=\${env:CLASS}`);
     expect(() => load({ ...input, environment: { CLASS: "" } })).toThrow("returned an empty authorizer.class.name");
   });
+
+  test("is not left off by a provider's empty super.users", () => {
+    const loadWith = (...more: string[]) =>
+      load({ ...overrides("config.providers=env", `super.users=\${env:ADMINS}`, ...more), environment: { ADMINS: "" } });
+    expect(() => loadWith()).toThrow("returned an empty super.users");
+    for (const stated of [standard, "allow.everyone.if.no.acl.found=false"])
+      expect(`authorizer.class.name=${loadWith(stated).config.get("authorizer.class.name")}`).toBe(standard);
+    expect(loadWith("authorizer.class.name=").config.get("authorizer.class.name")).toBe("");
+  });
 });
 
 test("PLAIN without TLS is a warning", () => {
