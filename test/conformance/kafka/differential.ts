@@ -5,7 +5,7 @@
  *   bun test/conformance/kafka/differential.ts --seeds 2000 [--first 0] [--requests-per-seed 100]
  *       [--state FILE --seconds 150]        stops after that time and goes on from FILE at the next call
  *       [--parallel 8] [--no-shrink] [--ports WEIR,KAFKA]        servers that run already
- *   bun test/conformance/kafka/differential.ts --state FILE --summary docs/differences.md        writes what the run of that state has shown
+ *   bun test/conformance/kafka/differential.ts --state FILE --summary test/conformance/kafka/README.md   writes what the run of that state has shown
  *   bun test/conformance/kafka/differential.ts --seed 17 [--steps 0,4,9] --verbose        one seed, request by request
  *       [--theme consumers]        every seed has it, instead of one of its own
  *

@@ -31,7 +31,7 @@ test("every version of their APIs is compared", async () => {
   }
 });
 
-test("docs/differences.md names every difference", async () => {
-  const page = await Bun.file(join(repositoryRoot, "docs", "differences.md")).text();
+test("the README names every difference", async () => {
+  const page = await Bun.file(join(repositoryRoot, "test/conformance/kafka/README.md")).text();
   for (const { text } of QUEUE_DIFFERENCES) expect(page).toContain(`- ${text}\n`);
 });

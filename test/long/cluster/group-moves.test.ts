@@ -5,7 +5,7 @@ import { testIf } from "../../support/tools.ts";
 import { hasWeir, weirMissing } from "../../support/weir-process.ts";
 
 const ROUNDS = 2;
-/** librdkafka drops a response that is later than the interval, and with it an assignment (docs/differences.md). A busy machine can need 1 s. */
+/** librdkafka drops a response that is later than the interval, and with it an assignment (conformance/kafka/README.md). A busy machine can need 1 s. */
 const HEARTBEAT_MS = 3_000;
 const whyNot = hasWeir ? whyNoGroupMoves() : weirMissing;
 

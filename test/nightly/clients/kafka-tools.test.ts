@@ -33,7 +33,7 @@ for (const [tools, ask, recordedPath] of [
   );
 }
 
-test("docs/differences.md names every difference", async () => {
-  const page = await Bun.file(join(repositoryRoot, "docs", "differences.md")).text();
+test("test/conformance/kafka/README.md names every difference", async () => {
+  const page = await Bun.file(join(repositoryRoot, "test/conformance/kafka/README.md")).text();
   for (const { text } of TOOL_DIFFERENCES) expect(page).toContain(`- ${text}\n`);
 });

@@ -9,7 +9,7 @@ import type { Step } from "./step.ts";
 import { isAsFair } from "./uniform-view.ts";
 
 /**
- * "noticeable": a client or its user can notice the difference, so docs/differences.md lists it. "chosen": a value that each server chooses
+ * "noticeable": a client or its user can notice the difference, so ../README.md lists it. "chosen": a value that each server chooses
  * or takes from its clock, or an order that nobody may rely on. An entry without `shown` is a rare difference.
  */
 interface Shown {

@@ -1,5 +1,5 @@
 /**
- * The last section of docs/differences.md, which a full run writes: how the responses may differ, and how much was compared.
+ * The last section of ../README.md, which a full run writes: how the responses may differ, and how much was compared.
  *
  * How a run compares:
  * - Requests are valid and invalid. Batches are complete or damaged in forty ways. Names, ids, epochs, sequences and versions are right or wrong.

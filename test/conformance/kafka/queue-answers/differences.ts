@@ -1,4 +1,4 @@
-/** Answers about share groups and streams groups that differ from Kafka's on purpose. docs/differences.md has the same sentences. */
+/** Answers about share groups and streams groups that differ from Kafka's on purpose. ../README.md has the same sentences. */
 export interface QueueDifference {
   /** Matches "SCRIPT: LABEL (API vN): PATH". */
   readonly where: RegExp;

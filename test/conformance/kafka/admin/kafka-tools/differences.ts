@@ -1,4 +1,4 @@
-/** Where the output of Kafka's tools differs from Kafka's, and why. docs/differences.md lists the same. */
+/** Where the output of Kafka's tools differs from Kafka's, and why. ../../README.md lists the same. */
 export interface ToolDifference {
   /** Invocations that it concerns. */
   readonly invocations: RegExp;

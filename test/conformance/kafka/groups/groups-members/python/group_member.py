@@ -20,7 +20,7 @@ def write(lines):
 
 
 class RebalanceRepeats:
-    """A rebalance makes librdkafka pause the partitions that the member keeps. If consume() returns at that moment, its records come again (docs/differences.md).
+    """A rebalance makes librdkafka pause the partitions that the member keeps. If consume() returns at that moment, its records come again (kafka/README.md).
 
     Only those are left out, and only once. They are printed as "D" lines, which the checker counts. Any other repetition is processed.
     """
