@@ -22,7 +22,8 @@ testIf(hasWeir && whyNoTour === undefined, whyNoTour ?? weirMissing)(
   async () => {
     // `chaos/regions.ts` types the last section, which needs two clusters.
     const [page] = (await Bun.file(join(repositoryRoot, "docs", "restore.md")).text()).split("\n## A second region\n");
-    expect(await typePage(`${page}\n${READ_RESTORED}`)).toEqual([]);
+    const lostDisk = await Bun.file(join(import.meta.dir, "lost-disk.md")).text();
+    expect(await typePage(`${lostDisk}\n${page}\n${READ_RESTORED}`)).toEqual([]);
   },
   300_000,
 );

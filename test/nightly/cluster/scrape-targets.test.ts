@@ -47,9 +47,10 @@ testIf(hasWeir && prometheus !== null, hasWeir ? "needs prometheus (see .ci/inst
     const url = `https://127.0.0.1:${brokers[0]!.httpPort}/metrics/targets`;
     expect((await fetch(url, { tls: { ca: authority.cert } })).status).toBe(401);
 
-    const page = await Bun.file(join(repositoryRoot, "docs/operations.md")).text();
+    const page = await Bun.file(join(repositoryRoot, "docs/production.md")).text();
     const job = /^scrape_configs:[^`]+http_sd_configs[^`]+/m
       .exec(page)![0]
+      .replace(/.*10\.0\.3\.10.*\n/, "")
       .replace(/10\.0\.(\d)\.10:8080/g, (_, id) => `127.0.0.1:${brokers[id - 1]!.httpPort}`)
       .replaceAll("{ url:", "{ refresh_interval: 1s, url:");
     writeFileSync(join(folder.path, "prometheus.yml"), `global: { scrape_interval: 1s }\n${job}`);
