@@ -80,16 +80,19 @@ describe("workloads", () => {
     for (const { spec } of listWorkloads(manifests)) expect(spec.template.metadata.labels).toMatchObject(budget?.spec.selector.matchLabels);
   });
 
-  helmTest("with the values of docs/security.md#kerberos, each pod has the keytab and the principal of its advertised host", async () => {
-    const text = readSection("security.md", "## Kerberos");
-    const manifests = await renderChart(Bun.YAML.parse(/^```yaml\n(.*?)^```$/ms.exec(text)![1]!) as Values);
-    const settings = await readSettings(manifests, 0, 1);
-    const host = new URL(settings["advertised.listeners"]!).hostname;
-    expect(settings["sasl.enabled.mechanisms"]).toBe("GSSAPI");
-    expect(settings["listener.name.internal.gssapi.sasl.jaas.config"]).toContain(`principal="kafka/${host}@`);
-    const { containers, volumes } = listWorkloads(manifests)[0]!.spec.template.spec;
-    expect(containers[0].volumeMounts.at(-1)).toMatchObject({ name: volumes.at(-1).name, mountPath: "/etc/weir/kerberos" });
-  });
+  helmTest(
+    "with the values of packaging/helm/README.md#kerberos, each pod has the keytab and the principal of its advertised host",
+    async () => {
+      const text = readSection("../packaging/helm/README.md", "## Kerberos");
+      const manifests = await renderChart(Bun.YAML.parse(/^```yaml\n(.*?)^```$/ms.exec(text)![1]!) as Values);
+      const settings = await readSettings(manifests, 0, 1);
+      const host = new URL(settings["advertised.listeners"]!).hostname;
+      expect(settings["sasl.enabled.mechanisms"]).toBe("GSSAPI");
+      expect(settings["listener.name.internal.gssapi.sasl.jaas.config"]).toContain(`principal="kafka/${host}@`);
+      const { containers, volumes } = listWorkloads(manifests)[0]!.spec.template.spec;
+      expect(containers[0].volumeMounts.at(-1)).toMatchObject({ name: volumes.at(-1).name, mountPath: "/etc/weir/kerberos" });
+    },
+  );
 
   helmTest("the brokers of every zone are relays for the internal listener, and never for the external one", async () => {
     const outside = { ...external, protocol: "SASL_PLAINTEXT" };
