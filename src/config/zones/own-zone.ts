@@ -1,5 +1,5 @@
 /** The default of `broker.rack`, which is the zone of the machine's own address in `zone.subnets`. */
-import { mistake } from "../../base/trouble.ts";
+import { mayBeLate, mistake } from "../../base/trouble.ts";
 import type { Config } from "../config.ts";
 import { isEveryInterface } from "../values.ts";
 import { findZoneOf, readZoneSubnets } from "./zone-settings.ts";
@@ -18,9 +18,11 @@ export function findOwnZone(config: Pick<Config, "get" | "listeners" | "walRemot
   if (zones.length === 1) return zones[0];
   if (config.walRemote === undefined || config.walRemote.kind === "bucket") return undefined;
   const problem = zones.length === 0 ? "are in no subnet of zone.subnets" : `are in the zones ${zones.join(" and ")} of zone.subnets`;
-  throw mistake(
+  const refusal = mistake(
     "config-bad-value",
     `this broker's zone is unknown, because the addresses of its machine (${addresses.join(", ")}) ${problem}`,
     "correct zone.subnets, or set broker.rack",
   );
+  // After a boot, an interface may get its address later than the service starts.
+  throw zones.length === 0 ? mayBeLate(refusal) : refusal;
 }

@@ -109,4 +109,9 @@ describe("the default zone", () => {
     expect(() => find(["10.0.1.7", "10.0.2.7"])).toThrow("in the zones a and b");
     expect(find(["10.0.3.7"], "wal=s3:")).toBeUndefined();
   });
+
+  test("may come with a later start if the machine has no such address yet", () => {
+    expect(() => find([])).toThrow(expect.objectContaining({ mayBeLate: true }));
+    expect(() => find(["10.0.1.7", "10.0.2.7"])).toThrow(expect.objectContaining({ mayBeLate: false }));
+  });
 });
