@@ -70,6 +70,7 @@ export async function createUser(session: BrokerSession, given: string, request:
     const remedy = `\`weir user set-password ${word}\` changes its password`;
     if (!request.ifNotExists) throw nonRetryable("user-already-exists", message, remedy);
     if (granted.length > 0) await createAcls(client, granted);
+    if (request.clientFile !== undefined) warn("the file of --client-file is not written, because the user's password is not known");
     await print(output === "json" ? renderJson({ user: name, created: false }) : `${message}\n`);
     return;
   }

@@ -1,7 +1,7 @@
 /** The stored ACLs and settings to which a migration gives another effect, and what `weir doctor` says about them. */
 import { expect, test } from "bun:test";
+import { findAuthorizerChange } from "../../../../src/broker/start/authorizer-change.ts";
 import { listFormatEffects } from "../../../../src/broker/start/format-effects.ts";
-import { findLockOut } from "../../../../src/broker/start/new-authorizer.ts";
 import { checkMigration } from "../../../../src/cli/doctor/doctor-cluster.ts";
 import { SERVED_FORMAT } from "../../../../src/metadata/cluster-format.ts";
 import { ClusterImage, emptyParts } from "../../../../src/metadata/image.ts";
@@ -79,12 +79,19 @@ test("the doctor announces the migration, names the old brokers, and fails for e
   for (const image of [undefined, new ClusterImage(emptyParts(CLUSTER_ID)), makeImage(SERVED_FORMAT)]) expect(check(image)).toEqual([]);
 });
 
-test("super.users alone stops the start only in an earlier release's cluster that has no ACLs", () => {
-  const find = (image: ClusterImage, ...lines: string[]) => findLockOut(load({ lines }).config, image)?.code;
+test("the default of the authorizer neither locks an earlier release's cluster nor opens one with ACLs", () => {
+  const find = (image: ClusterImage, ...lines: string[]) => findAuthorizerChange(load({ lines }).config, image)?.code;
   const makeOpen = (level: number) => makeImage(level, ...ACL_LIST.map((acl) => ACLS.record(acl, undefined) as MetadataRecord));
   const admin = "super.users=User:admin";
   expect([find(makeOpen(19), admin), find(new ClusterImage(emptyParts(CLUSTER_ID)), admin)]).toEqual(["upgrade-authorizer", undefined]);
   expect([find(makeImage(19), admin), find(makeOpen(20), admin), find(makeOpen(19))]).toEqual([undefined, undefined, undefined]);
+  expect(find(makeOpen(19), admin, "allow.everyone.if.no.acl.found=true")).toBeUndefined();
+  expect(find(makeImage(20))).toBe("authorizer-missing");
+  expect([find(makeImage(20), admin), find(makeImage(20), "authorizer.class.name="), find(makeOpen(20))]).toEqual([
+    undefined,
+    undefined,
+    undefined,
+  ]);
   for (const name of ["", SECURED["authorizer.class.name"]])
     expect(find(makeOpen(19), admin, `authorizer.class.name=${name}`)).toBeUndefined();
 });
