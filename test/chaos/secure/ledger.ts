@@ -74,17 +74,16 @@ export class Ledger {
     await Promise.race([this.#isReady.promise, this.#running.exited]);
   }
 
-  /** Resolves when records written from now on have been read. */
-  async waitWorking(): Promise<void> {
-    const ends = this.#partitions.map(({ end }) => end + 1);
+  /** Resolves when `count` records of each partition, written from now on, have been read. */
+  async waitWorking(count = 1): Promise<void> {
+    const ends = this.#partitions.map(({ end }) => end + count);
     await this.#waitRead(ends);
   }
 
   async #waitRead(ends: readonly number[]): Promise<void> {
     const started = performance.now();
     while (this.#partitions.some(({ read }, index) => read < (ends[index] ?? 0))) {
-      if (performance.now() - started > deadlineMs)
-        throw new Error(`the application of ${this.topic} does not work: ${this.#errors.slice(-10)} ${this.#running?.errors}`);
+      if (performance.now() - started > deadlineMs) throw new Error(`the application of ${this.topic} does not work: ${this.#describe()}`);
       await Bun.sleep(20);
     }
   }
@@ -101,6 +100,11 @@ export class Ledger {
 
   async kill(): Promise<void> {
     await this.#running?.kill();
+  }
+
+  #describe(): string {
+    const progress = this.#partitions.map(({ read, end }) => `read ${read} of ${end}`);
+    return [...progress, ...this.#errors.slice(-10), this.#running?.errors].join("\n");
   }
 
   async #stop(): Promise<void> {

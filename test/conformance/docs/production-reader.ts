@@ -18,6 +18,7 @@ import { readCoreLimit } from "../../../src/config/memory-limit.ts";
 import { BUCKET_ENVIRONMENT } from "../../chaos/hosts/bucket.ts";
 import { type Hosts, whyNoHosts } from "../../chaos/hosts/hosts.ts";
 import type { Machine } from "../../chaos/hosts/machine.ts";
+import { readPage, readSection } from "../../support/manual.ts";
 import { hasTool, mustRunTool } from "../../support/tools.ts";
 import { addScp, bootInstalledMachine, prepareEmptyMachine, whyNoEmptyMachine } from "./empty-machine.ts";
 import { Terminal } from "./terminal.ts";
@@ -42,6 +43,16 @@ export interface Step {
   readonly place: string;
   readonly script: string;
   readonly promised: readonly string[];
+}
+
+/** The numbered steps, with the access keys and the power cut to which steps 2 and 8 link. */
+export function readPath(): string {
+  const [first, second, last] = readPage("production.md").split(/^## (?:3\. .*|9\. .*|Clients)$/m);
+  const [keys, powerCut] = [
+    readSection("production.md", "## Without a role"),
+    readSection("try-on-your-cloud.md", "## In the production cluster"),
+  ];
+  return `${first}${keys}\n${second}${powerCut}${last}`;
 }
 
 export function readSteps(page: string): Step[] {

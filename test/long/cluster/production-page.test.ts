@@ -14,24 +14,15 @@ import {
   COUNT_SCRAPED,
   NEW_POINT,
   Reader,
+  readPath,
   readSteps,
   toPageAddress,
   whyNoReader,
 } from "../../conformance/docs/production-reader.ts";
-import { readPage, readSection } from "../../support/manual.ts";
+import { readSection } from "../../support/manual.ts";
 import { hasTool, repositoryRoot, testIf } from "../../support/tools.ts";
 
 const prometheus = Bun.which("prometheus", { PATH: `${join(repositoryRoot, "build/prometheus/usr/bin")}:${process.env.PATH}` });
-
-/** The numbered steps, with the access keys and the power cut to which steps 2 and 8 link. */
-function readPath(): string {
-  const [first, second, last] = readPage("production.md").split(/^## (?:3\. .*|9\. .*|Clients)$/m);
-  const [keys, powerCut] = [
-    readSection("production.md", "## Without a role"),
-    readSection("try-on-your-cloud.md", "## In the production cluster"),
-  ];
-  return `${first}${keys}\n${second}${powerCut}${last}`;
-}
 
 /** Each broker has the port that the page opens, and a WAL that survives the loss of its zone. */
 async function expectSeveralBrokers(reader: Reader, { all, clients }: Hosts): Promise<void> {
