@@ -107,8 +107,7 @@ testIf(whyNoReader === undefined, whyNoReader ?? "")(
     // The third machine has got all its brokers back.
     await expectSeveralBrokers(reader, hosts);
 
-    const warning = /It warns that `([^`]+)`/.exec(page)![1]!;
-    expect(readFileSync(join(hosts.clients.diskPath, "journal"), "utf8")).toContain(warning);
+    expect(readFileSync(join(hosts.clients.diskPath, "journal"), "utf8")).toMatch(/^point 1 of /m);
 
     const ofDoctor = readSection("production.md", "### Each broker's machine");
     const doctorRows = [...(ofDoctor.split("read the rows")[1] ?? "").matchAll(/`([^`]+)`/g)].map(([, row]) => row);

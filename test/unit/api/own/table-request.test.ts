@@ -61,7 +61,8 @@ test("a table is resumed only with ALTER_CONFIGS, and only after a stop that it 
   const { api, ask, resumed } = await setUp();
   const toProblem = (code: string) => ({ code, message: "m", remedy: "r" });
   const problems: Record<string, TableProblem> = { read: toProblem("table-changes-lost"), hidden: toProblem("table-ahead-of-log") };
-  api.services.tables!.list = async (topics) => topics.map(({ name }) => makeTableFields(name, { problem: problems[name] ?? null }));
+  api.services.tables!.list = async (topics) =>
+    topics.map(({ name }) => makeTableFields(name, problems[name] && { state: "stopped", problem: problems[name] }));
   const resume = (topic: string, isDryRun = false) => ask(RESUME_TABLE_CALL, { topic, isDryRun });
   expect((await resume("hidden")).answer).toEqual({ problem: problems.hidden! });
   expect((await resume("described")).answer).toMatchObject({ problem: { code: "table-not-stopped" } });
