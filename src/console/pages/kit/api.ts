@@ -39,6 +39,24 @@ export function apiUrl(path: string, query?: Query): string {
   return toBrowserUrl(withQuery(`/api/v1${path}`, query));
 }
 
+let isLoggingOut = false;
+
+/**
+ * Runs `endSession`, and opens the page that it returns. Other requests get status 401 meanwhile. They must not open the login page, because
+ * the browser would then miss the provider's logout.
+ */
+export async function leaveSession(endSession: () => Promise<string>): Promise<void> {
+  isLoggingOut = true;
+  try {
+    location.assign(await endSession());
+  } catch (error) {
+    isLoggingOut = false;
+    throw error;
+  }
+  // The Back button can bring this page back as it was.
+  addEventListener("pageshow", () => location.reload());
+}
+
 /** Redirects to the login page. After the login, the user returns to the current page. */
 export function goToLogin(): void {
   const path = withoutPrefix(location.pathname);
@@ -70,7 +88,7 @@ export async function fetchApi(path: string, options: ApiOptions = {}): Promise<
     throw new ApiError(0, { code: "unreachable", message: "the broker does not respond", remedy: "check that it is running" });
   });
   if (response.ok) return response;
-  if (response.status === 401) goToLogin();
+  if (response.status === 401 && !isLoggingOut) goToLogin();
   throw await toError(response);
 }
 

@@ -1,6 +1,6 @@
 /** Shows the logged-in user at the end of the navigation bar. */
 import type { ProviderLogout, Session } from "../../api/session/session-schemas.ts";
-import { api, goToLogin, Icon, toast, toBrowserUrl, toSentence, UserText } from "../kit/kit.ts";
+import { api, goToLogin, Icon, leaveSession, toast, toBrowserUrl, toSentence, UserText } from "../kit/kit.ts";
 import { forgetLogoutTicket, getLogoutTicket } from "./logout-ticket.ts";
 import "./login.css";
 
@@ -20,9 +20,11 @@ async function endSession({ singleSignOn }: Session): Promise<string> {
 
 async function logOut(session: Session): Promise<void> {
   try {
-    const next = await endSession(session);
-    forgetLogoutTicket();
-    location.assign(next);
+    await leaveSession(async () => {
+      const next = await endSession(session);
+      forgetLogoutTicket();
+      return next;
+    });
   } catch (error) {
     toast(`You are still logged in. ${toSentence((error as Error).message)}`, "danger");
   }

@@ -108,15 +108,25 @@ check("a user logs in at the provider, sees the topics that the ACLs allow, and 
   expect([described, audit, ...BROKERS.map((id) => cluster.get(id).log())].join()).not.toContain(CLIENT.secret);
 });
 
-check("a browser that has lost its logout ticket is warned that the provider's session goes on", async () => {
-  await using tab = await openTab();
-  await tab.page.goto("/weir/login");
-  await logIn(tab, "vera");
-  await tab.page.getByText("vera@example.com").waitFor();
-  await tab.page.evaluate("localStorage.clear()");
-  await tab.page.getByRole("button", { name: "Log out" }).click();
-  await tab.page.getByText("may still be logged in at your login provider").waitFor();
-});
+check(
+  "a browser that has lost its logout ticket is warned that the provider's session goes on, also if another request sees the logout first",
+  async () => {
+    await using tab = await openTab(401);
+    await tab.page.goto("/weir/login");
+    await logIn(tab, "vera");
+    await tab.page.getByText("vera@example.com").waitFor();
+    await tab.page.evaluate("localStorage.clear()");
+    await tab.page.route("**/session/sso", async (route) => {
+      const response = await route.fetch();
+      const refused = tab.page.waitForResponse((other) => other.status() === 401);
+      await tab.page.getByRole("link", { name: "Topics", exact: true }).first().click();
+      await (await refused).finished();
+      await route.fulfill({ response });
+    });
+    await tab.page.getByRole("button", { name: "Log out" }).click();
+    await tab.page.getByText("may still be logged in at your login provider").waitFor();
+  },
+);
 
 check("an account with the name of a super user is refused, and is told why", async () => {
   await using tab = await openTab(403);
