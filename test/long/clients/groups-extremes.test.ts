@@ -26,7 +26,8 @@ import { hasWeir, weirMissing } from "../../support/weir-process.ts";
 
 const server = ServerUnderTest.forThisFile({ settings: { "group.initial.rebalance.delay.ms": "0" } });
 const AT_ONCE = 100;
-/** A join may wait for as long as its client asked: nobody waits for it here. */
+/** These may wait for as long as their client asked: nobody waits for them here. All others must end before the groups are listed. */
+const MAY_WAIT = [joinGroupApi.key, syncGroupApi.key];
 const PATIENCE_MS = 250;
 
 function groupSamples(topic: string, topicId: string): SampleRequest[] {
@@ -89,7 +90,8 @@ async function sendAlone(body: Buffer): Promise<"answered" | "closed" | "waiting
     () => "answered" as const,
     () => "closed" as const,
   );
-  const outcome = await Promise.race([answered, Bun.sleep(PATIENCE_MS).then(() => "waiting" as const)]);
+  const patience = MAY_WAIT.includes(body.readInt16BE(0)) ? [Bun.sleep(PATIENCE_MS).then(() => "waiting" as const)] : [];
+  const outcome = await Promise.race([answered, ...patience]);
   connection.close();
   return outcome;
 }
