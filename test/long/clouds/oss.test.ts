@@ -117,7 +117,7 @@ withBrokers(
     expect(await run("start")).toMatchObject({ exitCode: 2, stderr: expect.stringContaining("never had versioning") });
     const { stdout } = await run("doctor");
     expect(stdout).toMatch(/^versioning +failed/m);
-    expect(stdout).toContain("broker.rack=auto is cn-hangzhou-h");
+    expect(stdout).toContain("this machine is in cn-hangzhou-h");
   },
   TIMEOUT_MS,
 );
