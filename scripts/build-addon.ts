@@ -25,6 +25,7 @@ const zigPackages = ["ziglang==0.17.1", "cargo-zigbuild==0.24.0"];
  * which Rust brings itself. With `-z defs`, a symbol that is missing fails the link, and not the start of a broker.
  */
 const zigLinkFlags = ["-O2", "-rtlib=none", "-Wl,-z,defs"];
+/** The newest that conda-forge has. It is older than the crates' `rust-version`, so they must not use newer features yet. */
 const condaRustVersion = "1.94.0";
 /** Without links, because cargo compiles everything again when the linker's path changes. */
 const toolchainHome = existsSync("build/toolchain") ? realpathSync("build/toolchain") : resolve("build/toolchain");
@@ -96,7 +97,8 @@ function describeZig(triple: string): Record<string, string> {
 function build(triple: string, withZig: boolean, rustHome: string | undefined): void {
   const homes = [...(withZig ? [zigHome] : []), ...(rustHome === undefined ? [] : [rustHome])];
   const command = withZig ? ["zigbuild", "--target", `${triple}.${linkedGlibc}`] : ["build", "--target", triple];
-  mustRun("cargo", [...command, "--release", "--workspace", ...listCargoOptions()], {
+  const ofCondaRust = rustHome === undefined ? [] : ["--ignore-rust-version"];
+  mustRun("cargo", [...command, "--release", "--workspace", ...ofCondaRust, ...listCargoOptions()], {
     purpose: "building the native addons",
     environment: {
       PATH: [...homes.map((home) => join(home, "bin")), process.env.PATH].join(delimiter),
