@@ -19,7 +19,6 @@ export const MAX_SESSIONS = 32;
 const KEPT_MS = 3_600_000;
 const MAX_DELETED_AT_ONCE = 100;
 const WRITE_WITHIN_MS = 10_000;
-const MAX_ATTEMPTS = 10;
 
 interface Entry {
   readonly floorMs: number;
@@ -58,8 +57,10 @@ export class EndedSessions {
   /** Resolves when the logout is stored. Rejects with a Trouble or an ApiProblem if it may not be. */
   async end(session: SessionName): Promise<void> {
     const { user, id, endsAtMs } = session;
-    for (let attempt = 0; !this.has(session); attempt++) {
-      if (attempt === MAX_ATTEMPTS) throw new ApiProblem(503, "broker-busy", "too many sessions of this user are ending at once");
+    // A write fails if another logout of this user came first.
+    for (const untilMs = this.#clock.monotonicMs() + WRITE_WITHIN_MS; !this.has(session);) {
+      if (this.#clock.monotonicMs() >= untilMs)
+        throw new ApiProblem(503, "broker-busy", "too many sessions of this user are ending at once");
       const before = this.#get(user);
       const sessions = [...before.sessions, [id, endsAtMs] as const].sort(([, a], [, b]) => a - b);
       const floorMs = sessions.length > MAX_SESSIONS ? sessions.shift()![1] : before.floorMs;

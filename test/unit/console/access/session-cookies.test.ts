@@ -41,6 +41,15 @@ beforeEach(async () => {
   cookie = (await newBroker(2).seal("vera", "secret", clock.wallMs() + 1000))!;
 });
 
+test("many sessions of one user can end at once, also at several brokers", async () => {
+  // All writers plan their change before the first one is applied.
+  const alterConfigs: FakeMetadata["alterConfigs"] = (changes) => Promise.resolve().then(() => metadata.alterConfigs(changes));
+  const brokers = [1, 2, 3].map(() => new EndedSessions({ image: metadata.image, alterConfigs }, clock));
+  const sessions = Array.from({ length: 30 }, (_, index) => ({ user: "vera", id: `s${index}`, endsAtMs: clock.wallMs() + 1000 + index }));
+  await Promise.all(sessions.map((session, index) => brokers[index % 3]!.end(session)));
+  expect(sessions.filter((session) => !brokers[0]!.has(session))).toEqual([]);
+});
+
 test("another process accepts the cookie until it expires", async () => {
   const session = newBroker(3).tryOpen(cookie)!;
   await clock.advance(999);
