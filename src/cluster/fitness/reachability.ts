@@ -66,6 +66,8 @@ interface Awaited extends Missed {
   /** The longest gap in the client traffic of these partitions before they moved here, as a number of load samples (`WorkMeter`). */
   readonly pause: number;
   samples: number;
+  /** True if another broker was in trouble during these samples. Clients may then have paused at all brokers. */
+  wasDisturbed: boolean;
 }
 
 interface Returned extends Missed {
@@ -195,7 +197,15 @@ export class Reachability {
     const pause = findLongestPause(busy.reduce((bits, { writes = 0, reads = 0 }) => bits | writes | reads, 0));
     if (pause === undefined) return;
     const arrivedMs = this.#options.clock.monotonicMs();
-    this.#awaited.push({ partitions: busy, listeners, arrivedMs, wasReached: this.#isReached(listeners), pause, samples: 0 });
+    this.#awaited.push({
+      partitions: busy,
+      listeners,
+      arrivedMs,
+      wasReached: this.#isReached(listeners),
+      pause,
+      samples: 0,
+      wasDisturbed: false,
+    });
   }
 
   #noteSample(): void {
@@ -220,12 +230,17 @@ export class Reachability {
   }
 
   async #findOverdue(): Promise<Missed | undefined> {
+    for (const awaited of this.#awaited) awaited.wasDisturbed ||= this.#isOtherInTrouble();
     const overdue = this.#awaited.find(({ samples, pause }) => samples >= Math.max(WAIT.leastSamples, WAIT.pauses * (pause + 1)));
     if (overdue?.wasReached !== true) return overdue;
     const hasLoadEnded = await areOthersIdle(this.#options);
     // The partitions' clients may have connected while the other brokers were being asked.
     if (!this.#awaited.includes(overdue)) return undefined;
     if (!hasLoadEnded) return overdue;
+    if (overdue.wasDisturbed) {
+      Object.assign(overdue, { samples: 0, wasDisturbed: false });
+      return undefined;
+    }
     this.#awaited = this.#awaited.filter((other) => other !== overdue);
     this.#endTrial(overdue, "quiet");
     return undefined;

@@ -152,6 +152,30 @@ test(
 );
 
 test(
+  "clients that pause because another broker has failed are not taken for the end of the load",
+  () => {
+    const cluster = start(3, 1, false);
+    const owners = { moved: 1, other: 1, kept: 2, lost: 3 };
+    for (const [topic, owner] of Object.entries(owners)) {
+      cluster.createTopic(1, topic, 1);
+      cluster.reassign(1, topic, 0, owner);
+    }
+    const [moved, other] = ["moved", "other", "kept"].map((topic) => new SteadyProducer(cluster, topic));
+    cluster.run(25_000);
+    cluster.network.shutOutClients(cluster.hosts[1]!.address, "refuse");
+    cluster.reassign(1, "moved", 0, 2);
+    other!.isPaused = true;
+    cluster.brokers.lose(cluster.hosts[2]!);
+    cluster.run(14_000);
+    expect(cluster.listOwners("moved")).toEqual([2]);
+    other!.isPaused = false;
+    cluster.run(20_000);
+    expect([cluster.listOwners("moved"), moved!.listUnserved()]).toEqual([[1], []]);
+  },
+  TIMEOUT_MS,
+);
+
+test(
   "a broker that advertises the address of another one is marked at once, and receives nothing until that one has left",
   () => {
     const cluster = start(2, 6);
