@@ -86,7 +86,18 @@ async function createTopics(port: number): Promise<void> {
   }
 }
 
+/** In a cluster with relays, a connection is closed when its route changes, as happens just after a restart. So it connects again. */
 async function readEnds(port: number, topic: string, isolation: Isolation): Promise<number[]> {
+  for (const deadline = performance.now() + stuckMs; ; await Bun.sleep(100)) {
+    try {
+      return await readEndsOnce(port, topic, isolation);
+    } catch (error) {
+      if (!(error instanceof Error) || error.message !== "closed" || performance.now() > deadline) throw error;
+    }
+  }
+}
+
+async function readEndsOnce(port: number, topic: string, isolation: Isolation): Promise<number[]> {
   using connection = await KafkaConnection.open(port);
   const ends: number[] = [];
   for (let partition = 0; partition < partitions; partition++) {

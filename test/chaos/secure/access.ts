@@ -10,7 +10,7 @@ import {
 } from "../../../src/protocol/messages/alter-user-scram-credentials.ts";
 import { metadataApi, newMetadataRequest, newMetadataRequestTopic } from "../../../src/protocol/messages/metadata.ts";
 import { BunTransport } from "../../../src/server/bun-transport.ts";
-import { runTool, type ToolResult } from "../../support/tools.ts";
+import { mustRunTool, runTool, type ToolResult } from "../../support/tools.ts";
 import { weirExecutable } from "../../support/weir-process.ts";
 import { type Credentials, mechanism, type User } from "./credentials.ts";
 
@@ -79,6 +79,11 @@ export class Access {
   async mustAcl(user: User, nodeId: number, ...words: readonly string[]): Promise<void> {
     const { exitCode, stdout, stderr } = await this.acl(user, nodeId, ...words);
     if (exitCode !== 0) throw new Error(`weir acl ${words.join(" ")} as ${user} ended with ${exitCode}: ${stdout}${stderr}`);
+  }
+
+  async createUser(as: User, nodeId: number, name: User): Promise<void> {
+    const where = ["--bootstrap-server", this.#credentials.placeOf(nodeId), "--command-config", this.#credentials.propertiesOf(as)];
+    await mustRunTool([weirExecutable, "user", "create", name, ...where], { stdin: this.#credentials.passwordOf(name) });
   }
 
   /** Deletes a user through a broker. */

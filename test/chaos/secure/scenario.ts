@@ -152,6 +152,8 @@ class SecuredCluster {
     this.#credentials.rescuer = rescuer.nodeId;
     await restart(this.#stage, rescuer);
     await this.#access.mustAcl("rescue", rescuer.nodeId, "remove", ...denial);
+    // The broker was also started with the deleted user, which must not have come back by that.
+    await this.#access.createUser("rescue", rescuer.nodeId, "admin");
     for (const { nodeId } of cluster.brokers) {
       await this.#access.mustAcl("operator", nodeId, "list");
       await this.#access.mustAcl("admin", nodeId, "list");

@@ -140,7 +140,8 @@ check("an export has the range or the search of the page, and one that breaks of
   const url = `${cluster.originOf(3)}/api/v1/topics/some/export`;
   expect((await (await fetch(`${url}?offset=2&endOffset=4`)).text()).match(/=\d+/g)).toEqual(["=3", "=4"]);
 
-  // The console does not read a record with so many headers.
+  // The console does not read a record with so many headers. It comes after the first page, so the response has begun by then.
+  await shell("seq 6000 | weir produce some");
   await Bun.write(join(folder, "wide.ndjson"), JSON.stringify({ value: "wide", headers: Array(10_001).fill({ key: "h" }) }));
   await shell("weir produce some --format json <wide.ndjson");
   await page.goto("/topics/some/messages?view=offset");

@@ -17,6 +17,7 @@ BEYOND_SCHEMA = {
     "invalid-partitions": "the new count must be above the present one",
     "policy-violation": "the cluster limits the partitions that one request creates",
     "offset-out-of-range": "the valid offsets depend on the partition",
+    "invalid-offset": "the offsets of a share group have a lower limit than those of other groups",
     "duplicate-partition": "JSON Schema cannot ask for unique pairs of fields",
     "invalid-group-id": "the target of a copy must differ from its source",
     "invalid-start": "OpenAPI cannot say that parameters exclude each other",
