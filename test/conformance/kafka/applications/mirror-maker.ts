@@ -157,9 +157,9 @@ async function prepareSource(broker: Broker): Promise<void> {
   }
 }
 
-async function write({ port }: Broker, from: number): Promise<void> {
+async function write({ port }: Broker, from: number, partitions = [...Array(PARTITIONS).keys()]): Promise<void> {
   using source = await KafkaConnection.open(port);
-  for (let partition = 0; partition < PARTITIONS; partition++) await produce(source, "orders", partition, valuesOf(partition, from));
+  for (const partition of partitions) await produce(source, "orders", partition, valuesOf(partition, from));
 }
 
 async function readTopicSetting(target: KafkaConnection, key: string, resourceName = "orders") {
@@ -309,10 +309,17 @@ const ONE_REPLICA = ["", "checkpoints.topic.", "heartbeats.topic.", "offset.stor
 
 async function migrate(page: MigrationPage, source: Broker, target: Broker): Promise<Pick<MirrorResult, "found" | "wanted">> {
   await prepareSource(source);
-  await write(source, 0);
+  // MirrorMaker has at most ten notes of copied offsets in flight, and skips others. If other partitions took those, the group's partition
+  // would get only a note of its end, and no earlier offset could be translated. So the others get their records later.
+  const later = [...Array(PARTITIONS).keys()];
+  await write(source, 0, later.splice(0, 1));
   await commitOffset(source.port, "billing", "orders", BigInt(NOT_COPIED + READ));
   const whileLagging = wantedWith(RECORDS, "skips nothing");
-  const first = await page.mirrorUntil(() => lookAtTarget(target), whileLagging);
+  const first = await page.mirrorUntil(async () => {
+    const found = await lookAtTarget(target);
+    if (found.checkpoints) await write(source, 0, later.splice(0));
+    return found;
+  }, whileLagging);
 
   await write(source, RECORDS);
   await commitOffset(source.port, "billing", "orders", BigInt(NOT_COPIED + 2 * RECORDS));
