@@ -42,8 +42,7 @@ test("nothing moves for little", async () => {
 });
 
 test("a large share comes in batches of 500", async () => {
-  // With a smaller capacity, the newcomer's warm-up would allow fewer in a round.
-  const cluster = await start(1, { a: spread(2400, 1) }, { settings: { "broker.capacity": 500e6 } });
+  const cluster = await start(1, { a: spread(2400, 1) });
   cluster.join(1);
   await cluster.pass(20);
   expect([...Map.groupBy(cluster.moved, ({ atMs }) => atMs).values()].map((batch) => batch.length)).toEqual([500, 500, 200]);

@@ -298,6 +298,7 @@ export class ModelCluster {
     const settings = {
       "auto.leader.rebalance.enable": true,
       "scaling.window.ms": 1_800_000,
+      "broker.capacity": 250_000_000,
       ...this.#options.settings,
       ...broker.options.settings,
     };
