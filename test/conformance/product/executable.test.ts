@@ -37,7 +37,8 @@ function makeLibraryTree(root: string): void {
     (match) => match[1] ?? "",
   );
   expect(libraries.length).toBeGreaterThan(2);
-  for (const library of libraries) {
+  // The libgcc of local addons can be in the compiler's own folder, which the loader knows only from its cache.
+  for (const library of [...libraries, ...(isPortable ? [] : ["/etc/ld.so.cache"])]) {
     mkdirSync(join(root, dirname(library)), { recursive: true });
     copyFileSync(library, join(root, library));
   }
