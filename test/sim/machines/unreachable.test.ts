@@ -151,17 +151,24 @@ test(
   TIMEOUT_MS,
 );
 
+/** Each topic has one partition. The one of broker 3 has no producer. */
+function startThreeProducers() {
+  const cluster = start(3, 1, false);
+  const owners = { moved: 1, other: 1, kept: 2, lost: 3 };
+  for (const [topic, owner] of Object.entries(owners)) {
+    cluster.createTopic(1, topic, 1);
+    cluster.reassign(1, topic, 0, owner);
+  }
+  const producers = ["moved", "other", "kept"].map((topic) => new SteadyProducer(cluster, topic));
+  cluster.run(25_000);
+  return { cluster, producers };
+}
+
 test(
   "clients that pause because another broker has failed are not taken for the end of the load",
   () => {
-    const cluster = start(3, 1, false);
-    const owners = { moved: 1, other: 1, kept: 2, lost: 3 };
-    for (const [topic, owner] of Object.entries(owners)) {
-      cluster.createTopic(1, topic, 1);
-      cluster.reassign(1, topic, 0, owner);
-    }
-    const [moved, other] = ["moved", "other", "kept"].map((topic) => new SteadyProducer(cluster, topic));
-    cluster.run(25_000);
+    const { cluster, producers } = startThreeProducers();
+    const [moved, other] = producers;
     cluster.network.shutOutClients(cluster.hosts[1]!.address, "refuse");
     cluster.reassign(1, "moved", 0, 2);
     other!.isPaused = true;
@@ -171,6 +178,29 @@ test(
     other!.isPaused = false;
     cluster.run(20_000);
     expect([cluster.listOwners("moved"), moved!.listUnserved()]).toEqual([[1], []]);
+  },
+  TIMEOUT_MS,
+);
+
+test.each([
+  ["keeps the partition if the load has ended", false],
+  ["returns the partition once if only some clients resume", true],
+])(
+  "a healthy broker whose clients stop while another one fails is not marked, and %s",
+  (_, doOthersResume) => {
+    const { cluster, producers } = startThreeProducers();
+    for (const producer of producers) producer.isPaused = true;
+    cluster.reassign(1, "moved", 0, 2);
+    cluster.brokers.lose(cluster.hosts[2]!);
+    cluster.run(14_000);
+    producers[1]!.isPaused = !doOthersResume;
+    cluster.run(60_000);
+    const returns = doOthersResume ? 1 : 0;
+    expect(["broker.misses-clients", "broker.clients-quiet"].map((name) => listEvents(cluster, name).length)).toEqual([returns, returns]);
+    for (const producer of producers) producer.isPaused = false;
+    cluster.run(10_000);
+    expect([cluster.listOwners("moved"), listMarkings(cluster)]).toEqual([[doOthersResume ? 1 : 2], []]);
+    expect(producers.flatMap((producer) => producer.listUnserved())).toEqual([]);
   },
   TIMEOUT_MS,
 );
