@@ -107,6 +107,20 @@ test("a repeated set-up leaves the running broker alone, and another volume's fi
   expect(await show("MainPID")).toBe(processId);
 });
 
+test("the page's commands start the backup's timer, and make the first point in the unit's sandbox", async () => {
+  const commands = findBlock("production.md", "/etc/default/weir-backup")
+    .replace(/s3:\/\/DATA-BUCKET[^"]*/, () => getStoreUrl("first"))
+    .replace(/s3:\/\/BACKUP-BUCKET[^"]*/, () => getStoreUrl("backup"));
+  try {
+    await type(commands);
+    expect(await type("systemctl is-enabled weir-backup.timer; systemctl is-active weir-backup.timer")).toBe("enabled\nactive\n");
+    expect(await type("journalctl --sync; journalctl --unit weir-backup --output cat")).toMatch(/^point 1 of /m);
+    await type(`weir backup list '${getStoreUrl("backup")}' --max-age 2h`);
+  } finally {
+    await guest.run("systemctl disable --now weir-backup.timer");
+  }
+});
+
 test("the doctor has the service's variables, and a start outside the sandbox fails with a remedy that works", async () => {
   // From here on, records reach the bucket only by a drain or a recovery.
   await type(`printf '%s\\n' 'WEIR_UPLOAD_INTERVAL_MS="3600000"' WEIR_DRAIN_TIMEOUT_MS=600000 WEIR_NO_SUCH_KEY=1 > /etc/default/weir`);
