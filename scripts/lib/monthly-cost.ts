@@ -65,7 +65,7 @@ const TARGET_USE = 0.6;
 const INCLUDED_VOLUME_MB_PER_SECOND = 125;
 const GB_PER_GIB = 2 ** 30 / 1e9;
 
-/** Half of the default of `broker.capacity`, which does not know the limits of a machine's volumes. */
+/** A `broker.capacity` that is set. The default is lower because it guesses the network, which the model has as a limit of its own. */
 const BROKER_CAPACITY_MB_PER_SECOND = 250;
 /** The defaults of `wal.s3.interval.ms` and `replaced.object.retention.ms`. */
 const WAL_PUTS_PER_SECOND = 20;
