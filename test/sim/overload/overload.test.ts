@@ -93,10 +93,10 @@ test.each(["s3", "peer"] as const)(
 );
 
 test("two groups that are behind both gain, also if they ask for more bytes than their share has at once", () => {
-  // With such large responses, the gain of a single seed lies between 0.9 and 1.4.
+  // The broker aims at a gain of 1.45. If it limited only the consumers, they would gain about 1.2.
   const seeds = [1, 2, 3, 4, 5, 6, 7, 8];
   const gains = seeds.map((seed) => catchUpBesideFlood(new LimitedCluster("s3", seed, NO_BALANCER), 2, { minBytes: 500_000 }).gain);
-  expect(gains.reduce((sum, gain) => sum + gain) / seeds.length).toBeGreaterThan(1.1);
+  expect(gains.reduce((sum, gain) => sum + gain) / seeds.length).toBeGreaterThan(1.33);
 });
 
 test("a fast bucket that falls silent while the network is full is still left", () => {
