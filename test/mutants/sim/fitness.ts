@@ -101,7 +101,7 @@ export const FITNESS_MUTANTS: readonly Mutant[] = [
   {
     name: "producers-never-give-way",
     tests: OVERLOAD_TESTS,
-    harm: "groups that are behind take twice as long to catch up on a full network",
+    harm: "groups that are behind catch up much later on a full network",
     file: "src/flow/admission.ts",
     find: "fits && this.catchUp.mayProduce &&",
     replace: "fits &&",
