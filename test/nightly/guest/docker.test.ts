@@ -156,7 +156,7 @@ test("the compose file of three brokers forms a cluster, which keeps its records
   }
   await produce("seq 60 | sed 's/.*/&:&/'", "-K :");
   expect(await consume("-f '%p\\n' | sort -u | wc -l")).toBe("6\n");
-  // Three brokers on an emulated machine can stall each other for a minute. So this client is as patient as kcat.
+  // Three brokers on an emulated machine can stall and take each other over. This client retries for 300 s, as long as kcat waits.
   const inside = "weir consume kept --from beginning --until-end --command-property retries=300";
   expect(await type(`docker exec weir-cluster-weir-2-1 ${inside} | sort -n`)).toBe(expected);
   await type(`${up.replace(/ up .*/, "")} stop weir-3`);
