@@ -80,6 +80,8 @@ export interface ConnectionMeter {
  * `close`.
  */
 export interface ConnectionEvents {
+  /** Called when the TCP connection of an outgoing TLS connection is established, before the handshake. */
+  reached?(): void;
   /** Called when the TLS handshake of an accepted connection is complete, before the first `data` event. It is never called without TLS. */
   secured?(): void;
   /**
@@ -179,6 +181,16 @@ export interface TransportListener {
   renewTls?(tls: TlsSettings): void;
   /** Stops accepting connections. Open connections are not affected. */
   close(): void;
+}
+
+/** An outgoing connection was not ready in time. */
+export class ConnectTimeout extends Error {
+  readonly limitMs: number;
+
+  constructor(limitMs: number) {
+    super(`no connection within ${limitMs} ms`);
+    this.limitMs = limitMs;
+  }
 }
 
 export interface Transport {

@@ -9,7 +9,7 @@ import { BufferPool, freeIfLarge } from "../base/buffer-pool.ts";
 import type { Clock } from "../base/clock.ts";
 import { formatHostAndPort } from "../base/ip-address.ts";
 import type { Random } from "../base/random.ts";
-import type { ClientTls, Transport, TransportConnection } from "../base/transport.ts";
+import { type ClientTls, ConnectTimeout, type Transport, type TransportConnection } from "../base/transport.ts";
 import { keepTrouble, messageOf, nonRetryable, Trouble } from "../base/trouble.ts";
 import { withDeadline } from "../base/waits/deadline.ts";
 import { runSteps, type Steps, whenDone } from "../base/work/steps.ts";
@@ -319,7 +319,11 @@ export class ClientConnection {
 
   async #connect(): Promise<void> {
     const { transport, clock, connectTimeoutMs, tls } = this.#options;
+    let isReached = false;
     const events = {
+      reached: () => {
+        isReached = true;
+      },
       data: (chunk: Uint8Array) => this.#take(chunk),
       drained: () => this.#flush(),
       ended: () => this.#endByBroker(),
@@ -327,7 +331,7 @@ export class ClientConnection {
     const connecting = transport.connect(this.place.host, this.place.port, events, tls);
     try {
       this.#socket = await withDeadline(clock, connectTimeoutMs, connecting, () => {
-        throw connectionTrouble(formatPlace(this.place), `no connection within ${connectTimeoutMs} ms`);
+        throw new ConnectTimeout(connectTimeoutMs);
       });
     } catch (error) {
       connecting.then(
@@ -335,6 +339,12 @@ export class ClientConnection {
         () => {},
       );
       if (error instanceof Trouble && error.code === "broker-unreachable") throw error;
+      if (error instanceof ConnectTimeout) {
+        if (!isReached) throw connectionTrouble(formatPlace(this.place), error.message);
+        // The kernel accepts connections for a broker that hangs. Without TLS, the first request would time out instead.
+        const detail = `no response to the TLS handshake within ${error.limitMs} ms`;
+        throw connectionTrouble(formatPlace(this.place), detail, new RequestTimeout());
+      }
       // A TLS failure is recognized by the text of the runtime's error message.
       const said = messageOf(error);
       throw connectionTrouble(

@@ -114,7 +114,7 @@ function findConnectionRemedy(detail: string, cause: Error | undefined): string 
   return "check --bootstrap-server, and that the broker is running and advertises an address that this machine can reach";
 }
 
-/** The cause of a "broker-unreachable" error when the broker has received the request, but has not answered in time. */
+/** The cause of a "broker-unreachable" error when the broker has received a request or a TLS handshake, but has not answered in time. */
 export class RequestTimeout extends Error {}
 
 /**

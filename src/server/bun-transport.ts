@@ -15,16 +15,17 @@ import { descriptorOf, SocketConnection } from "../base/socket-connection.ts";
 import { SystemClock } from "../base/system/system-clock.ts";
 import { readAbandonedMs } from "../base/system/tcp-counts.ts";
 import { toClientOptions, toServerOptions } from "../base/tls-options.ts";
-import type {
-  AcceptEvents,
-  ClientTls,
-  ConnectionEvents,
-  HandshakeFailure,
-  ListenOptions,
-  TlsSettings,
-  Transport,
-  TransportConnection,
-  TransportListener,
+import {
+  type AcceptEvents,
+  type ClientTls,
+  type ConnectionEvents,
+  ConnectTimeout,
+  type HandshakeFailure,
+  type ListenOptions,
+  type TlsSettings,
+  type Transport,
+  type TransportConnection,
+  type TransportListener,
 } from "../base/transport.ts";
 import { codeOf } from "../base/trouble.ts";
 import { distinguishedName } from "../security/distinguished-name.ts";
@@ -143,7 +144,7 @@ export class BunTransport implements Transport {
         socket?.terminate();
         connected.reject(error);
       });
-    const timer = this.clock.schedule(HANDSHAKE_MS, () => fail(new Error(`no TLS connection within ${HANDSHAKE_MS} ms`)));
+    const timer = this.clock.schedule(HANDSHAKE_MS, () => fail(new ConnectTimeout(HANDSHAKE_MS)));
     Bun.connect<undefined>({
       hostname: host,
       port,
@@ -153,6 +154,7 @@ export class BunTransport implements Transport {
         open: (opened) => {
           socket = opened;
           if (isSettled) opened.terminate();
+          else this.guard(() => events.reached?.());
         },
         handshake: (opened, isDone, error) =>
           this.guard(() => {

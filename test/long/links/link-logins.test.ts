@@ -157,7 +157,8 @@ describe.if(hasWeir && hasKafkaTools)("a link from Apache Kafka (needs dist/weir
     "names a source that is slow, and one that is down",
     async () => {
       process.kill(kafka.peer.pid, "SIGSTOP");
-      await awaitStatus({ scram: "source-slow" });
+      // The link `tls` has no open connection, so only its handshakes time out.
+      await awaitStatus({ scram: "source-slow", tls: "source-slow", plain: "source-slow" });
       await expectServing();
       await kafka.peer.stop();
       await awaitStatus({ scram: "source-unreachable" });
