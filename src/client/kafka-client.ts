@@ -68,6 +68,11 @@ export interface TopicInfo {
   readonly partitions: readonly TopicPartitionInfo[];
 }
 
+/**
+ * How long to retry an unavailable leader or coordinator. The takeover of a lost machine takes up to 5 s, and longer on busy brokers. In a
+ * lasting outage, a listing waits this long before it shows a partial result.
+ */
+export const TAKEOVER_WAIT_MS = 10_000;
 const MAX_PAUSE_MS = 1000;
 const CHECK_LISTED_MS = 1000;
 /**

@@ -12,6 +12,7 @@ import { ConfigProviders, isProviderKey, LITERAL_WARNING, type ProviderWorld } f
 import { type GivenValue, type PropertiesFile, readArgumentSettings, readFileSettings } from "../../config/sources/sources.ts";
 import type { ReadFile } from "../../security/certificates.ts";
 import type { Place } from "../client-connection.ts";
+import { TAKEOVER_WAIT_MS } from "../kafka-client.ts";
 import type { HttpRegistry } from "../registry/over-http.ts";
 import { type Take, withDialects } from "./client-dialects.ts";
 import { type ClientSecurity, getSecurityProtocol, readClientSecurity } from "./client-security.ts";
@@ -92,8 +93,6 @@ export function parseBootstrap(text: string, name = "--bootstrap-server"): reado
  */
 export const DEFAULT_PLACES = parseBootstrap(DEFAULT_BOOTSTRAP);
 
-/** How long to retry an unavailable leader or coordinator. The takeover of a lost machine takes up to 5 s. */
-const TAKEOVER_WAIT_MS = 6_000;
 /** How long to retry a coordinator that is loading millions of offsets. Kafka's tools wait as long (`default.api.timeout.ms`). */
 const LOAD_WAIT_MS = 60_000;
 

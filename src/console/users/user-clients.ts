@@ -10,7 +10,7 @@ import type { Random } from "../../base/random.ts";
 import type { ConnectionEvents, TransportConnection } from "../../base/transport.ts";
 import { keepTrouble, type Trouble } from "../../base/trouble.ts";
 import { LinkedController } from "../../base/waits/linked-controller.ts";
-import { KafkaClient } from "../../client/kafka-client.ts";
+import { KafkaClient, TAKEOVER_WAIT_MS } from "../../client/kafka-client.ts";
 import { type PeerNetwork, unreachable } from "../../peer/peer-network.ts";
 import type { AcceptHttpUser, HttpUser } from "./http-user.ts";
 import { openPipe, RESPONSE_WINDOW_BYTES } from "./memory-pipe.ts";
@@ -21,7 +21,6 @@ import { UserStream } from "./user-stream.ts";
 export const CLIENT_ID = "weir-http";
 const CONNECT_MS = 3_000;
 const REQUEST_MS = 15_000;
-const TAKEOVER_MS = 10_000;
 /** The memory that a byte of a Kafka response takes until it is part of the HTTP response: the frame, its objects, and their JSON. */
 const BYTES_OF_A_RESPONSE_BYTE = 8;
 /** How long a client waits for the next write on its HTTP connection, and how many may wait. */
@@ -124,8 +123,8 @@ export class UserClients {
       requestTimeoutMs: REQUEST_MS,
       retries: 3,
       retryBackoffMs: 50,
-      takeoverWaitMs: TAKEOVER_MS,
-      silenceMs: TAKEOVER_MS,
+      takeoverWaitMs: TAKEOVER_WAIT_MS,
+      silenceMs: TAKEOVER_WAIT_MS,
       signal,
     });
   }

@@ -4,7 +4,7 @@ import type { Transport } from "../../../src/base/transport.ts";
 import type { Trouble } from "../../../src/base/trouble.ts";
 import type { ClientConnection } from "../../../src/client/client-connection.ts";
 import { connectionTrouble, kafkaTrouble, peerTrouble } from "../../../src/client/client-troubles.ts";
-import { KafkaClient } from "../../../src/client/kafka-client.ts";
+import { KafkaClient, TAKEOVER_WAIT_MS } from "../../../src/client/kafka-client.ts";
 import { ErrorCodes } from "../../../src/protocol/error-codes.ts";
 import { ManualClock } from "../support/manual-clock.ts";
 
@@ -13,7 +13,7 @@ async function outlasts(trouble: Trouble, failingMs: number, more: { silenceMs?:
   const clock = new ManualClock();
   const client = new KafkaClient({
     ...{ clock, random: new SystemRandom(), transport: {} as Transport, bootstrap: [], clientId: "test", softwareVersion: "1" },
-    ...{ connectTimeoutMs: 1, requestTimeoutMs: 1, retries: 2, retryBackoffMs: 100, takeoverWaitMs: 6_000, ...more },
+    ...{ connectTimeoutMs: 1, requestTimeoutMs: 1, retries: 2, retryBackoffMs: 100, takeoverWaitMs: TAKEOVER_WAIT_MS, ...more },
   });
   const endMs = clock.monotonicMs() + failingMs;
   const outcome = client.retrying(async () => clock.monotonicMs() >= endMs || Promise.reject(trouble)).catch(() => false);
@@ -26,15 +26,15 @@ const refused = connectionTrouble("host:9092", "cannot connect");
 
 test("a command outlasts the takeover of a leader, but does not wait for ever", async () => {
   for (const trouble of [kafkaTrouble(ErrorCodes.LEADER_NOT_AVAILABLE, "orders-0"), peerTrouble("broker 2", refused)]) {
-    expect([await outlasts(trouble, 5_000), await outlasts(trouble, 10_000)]).toEqual([true, false]);
+    expect([await outlasts(trouble, 8_000), await outlasts(trouble, 14_000)]).toEqual([true, false]);
   }
 });
 
 test("a command waits for a coordinator that is loading, but not for ever", async () => {
   const loading = kafkaTrouble(ErrorCodes.COORDINATOR_LOAD_IN_PROGRESS, "group billing");
   const outcomes = {
-    short: await outlasts(loading, 10_000, { loadWaitMs: 12_000 }),
-    long: await outlasts(loading, 15_000, { loadWaitMs: 12_000 }),
+    short: await outlasts(loading, 14_000, { loadWaitMs: 16_000 }),
+    long: await outlasts(loading, 19_000, { loadWaitMs: 16_000 }),
   };
   expect(outcomes).toEqual({ short: true, long: false });
 });
