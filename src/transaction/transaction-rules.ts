@@ -9,8 +9,11 @@
  *                                                Abort              Commit
  *     epoch of the request is                  one below  same    one below  same
  *       Empty                                   fenced    bump     fenced    invalid
- *       CompleteAbort                           done      bump     invalid   invalid
+ *       CompleteAbort                           done      bump     fenced    invalid
  *       CompleteCommit                          invalid   bump     done      invalid
+ *
+ * One entry differs from Kafka 4.4. A commit that comes after the coordinator's abort, as after a timeout, is "fenced" and not "invalid".
+ * Kafka Streams recovers from the first error, and ends with the second (KAFKA-20785).
  *
  * Transaction versions 0 and 1 accept only the current epoch. A request for the result that the last transaction already has is "done", and
  * any other is "invalid".
@@ -205,17 +208,18 @@ function decideEndV2(entry: TransactionEntry, request: EndRequest, context: Rule
   const isRepeated = repeatsBump || repeatsRenewal;
   if (fields.producerId !== request.producerId && !repeatsRenewal) return refuse("invalid-producer-id-mapping");
   const isSameEpoch = producerEpoch === fields.producerEpoch;
+  const otherResult = refuse(isCommit ? "producer-fenced" : "invalid-transaction-state");
   switch (fields.state) {
     case "Ongoing":
       return isSameEpoch ? endNow(entry, isCommit, false, context) : refuse("producer-fenced");
     case "PrepareCommit":
     case "PrepareAbort":
       if (!repeatsBump) return refuse("producer-fenced");
-      return refuse(isCommit === (fields.state === "PrepareCommit") ? "concurrent-transactions" : "invalid-transaction-state");
+      return isCommit === (fields.state === "PrepareCommit") ? refuse("concurrent-transactions") : otherResult;
     case "CompleteCommit":
     case "CompleteAbort":
       if (!isRepeated && !isSameEpoch) return refuse("producer-fenced");
-      if (isRepeated) return isCommit === (fields.state === "CompleteCommit") ? DONE : refuse("invalid-transaction-state");
+      if (isRepeated) return isCommit === (fields.state === "CompleteCommit") ? DONE : otherResult;
       return isCommit ? refuse("invalid-transaction-state") : endNow(entry, false, true, context);
     default:
       if (!isSameEpoch) return refuse("producer-fenced");

@@ -27,10 +27,7 @@ export interface TransactionFacts {
 }
 
 const FENCED: readonly number[] = [ErrorCodes.PRODUCER_FENCED, ErrorCodes.INVALID_PRODUCER_EPOCH];
-/**
- * Errors that a fenced producer may receive, but that have other causes too. For example, with transaction version 2, committing a
- * transaction after its timeout gives INVALID_TXN_STATE.
- */
+/** Errors that a fenced producer may receive, but that have other causes too. */
 const MAYBE_FENCED: readonly number[] = [
   ErrorCodes.INVALID_TXN_STATE,
   ErrorCodes.TRANSACTION_ABORTABLE,

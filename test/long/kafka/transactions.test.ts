@@ -15,7 +15,7 @@ import {
 import { clientsWithTransactions, hasKafkaTools, noKafkaTools, runKafkaTool } from "../../conformance/support/clients.ts";
 import type { KafkaConnection } from "../../support/kafka-connection.ts";
 import { createTopicRaw, produceValues } from "../../support/raw-client.ts";
-import { hasServer, ServerUnderTest, serverMissing, uniqueName } from "../../support/server-under-test.ts";
+import { hasServer, isExternal, ServerUnderTest, serverMissing, uniqueName } from "../../support/server-under-test.ts";
 import { mustRunTool, testIf } from "../../support/tools.ts";
 
 const INVALID_PRODUCER_EPOCH = 47;
@@ -254,8 +254,8 @@ describe("the coordinator's clocks", () => {
       expect(await producer.produce(topic, ["too slow"])).toBe(0);
       await server.weir?.waitForLog(`transactionalId=${topic}-id`);
       expect(await waitSettled(connection, producer.transactionalId)).toBe("CompleteAbort");
-      // The second generation's producer might have missed the answer to an end of its own: told only that it was no commit.
-      expect(await producer.end(true)).toBe(generation === 1 ? PRODUCER_FENCED : INVALID_TXN_STATE);
+      // Kafka 4.4 responds with INVALID_TXN_STATE, which ends a Kafka Streams application (KAFKA-20785).
+      expect(await producer.end(true)).toBe(isExternal && generation === 2 ? INVALID_TXN_STATE : PRODUCER_FENCED);
       expect(await producer.produce(topic, ["too late"])).toBe(generation === 1 ? PRODUCER_FENCED : INVALID_PRODUCER_EPOCH);
       expect(await producer.init()).toBe(0);
       expect(await producer.produce(topic, ["in time"])).toBe(0);

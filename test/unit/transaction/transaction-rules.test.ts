@@ -33,11 +33,11 @@ const CONCURRENT = "concurrent-transactions";
 describe("EndTxn, [abort, commit] with the epoch [one below, the same]", () => {
   const table: readonly [TransactionState, readonly string[], readonly string[]][] = [
     ["Empty", [FENCED, "PrepareAbort", FENCED, INVALID], [FENCED, INVALID, FENCED, INVALID]],
-    ["CompleteAbort", ["done", "PrepareAbort", INVALID, INVALID], [FENCED, "done", FENCED, INVALID]],
+    ["CompleteAbort", ["done", "PrepareAbort", FENCED, INVALID], [FENCED, "done", FENCED, INVALID]],
     ["CompleteCommit", [INVALID, "PrepareAbort", "done", INVALID], [FENCED, INVALID, FENCED, "done"]],
     ["Ongoing", [FENCED, "PrepareAbort", FENCED, "PrepareCommit"], [FENCED, "PrepareAbort", FENCED, "PrepareCommit"]],
     ["PrepareCommit", [INVALID, FENCED, CONCURRENT, FENCED], [FENCED, INVALID, FENCED, CONCURRENT]],
-    ["PrepareAbort", [CONCURRENT, FENCED, INVALID, FENCED], [FENCED, CONCURRENT, FENCED, INVALID]],
+    ["PrepareAbort", [CONCURRENT, FENCED, FENCED, FENCED], [FENCED, CONCURRENT, FENCED, INVALID]],
   ];
   for (const [state, v2, v1] of table) {
     test(state, () => {

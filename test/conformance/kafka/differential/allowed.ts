@@ -482,6 +482,15 @@ export const allowed: readonly Allowance[] = [
       isToldOtherwise(innermost(weirOwners).errorCode, innermost(kafkaOwners).errorCode, kafka),
   },
   {
+    id: "commit-after-abort",
+    shown: "noticeable",
+    reason:
+      "EndTxn from version 5: a commit after the coordinator has aborted the transaction, as after its timeout, gets PRODUCER_FENCED. Kafka 4.4 returns INVALID_TXN_STATE, which ends a Kafka Streams application (KAFKA-20785).",
+    apis: ["EndTxn"],
+    path: /^errorCode$/,
+    permits: ({ version, request, weir, kafka }) => version >= 5 && (request as Node).committed === true && weir === 90 && kafka === 48,
+  },
+  {
     id: "markers-under-way",
     reason:
       "DescribeTransactions while a transaction ends: Kafka lists the partitions whose markers are not written yet. Weir lists all partitions.",

@@ -65,7 +65,7 @@ testIf(hasWeir, weirMissing)(
     // Neither may commit a transaction of which a part is lost.
     expect(await readWhenStable(toCoordinator, "ongoing")).toEqual([]);
     expect(await ongoing.tryCommit()).toBe(ErrorCodes.PRODUCER_FENCED);
-    expect(await onlyLost.tryCommit()).toBe(ErrorCodes.INVALID_TXN_STATE);
+    expect(await onlyLost.tryCommit()).toBe(ErrorCodes.PRODUCER_FENCED);
     // An idempotent producer continues behind what it has lost, and a repeated batch is still recognized.
     expect(await produceBatch(toCoordinator, "idempotent", 0, batchOf(0))).toEqual({ errorCode: 0, baseOffset: 0 });
     expect(await produceBatch(toCoordinator, "idempotent", 0, batchOf(2))).toEqual({ errorCode: 0, baseOffset: 2 ** 32 + 1 });
