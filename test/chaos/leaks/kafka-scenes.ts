@@ -214,9 +214,10 @@ export const KAFKA_SCENES: Scenes = {
   TENANT_SERVICE: (caller) => caller.own("TENANT_SERVICE", { verb: "list" }),
   EVENTS_SERVICE: (caller) => caller.own("EVENTS_SERVICE", { limit: 10 }),
   STATS_SERVICE: (caller) => caller.own("STATS_SERVICE", { topics: "all", isSurveyed: true, hasMoves: true, hasSummaries: true }),
-  async BUG_REPORT_SERVICE(caller) {
+  // A connection serves these calls in turn. On a saturated broker, each scrape takes seconds, and would use up the time of those behind it.
+  BUG_REPORT_SERVICE: serial(async (caller) => {
     for (const part of ["process", "metrics", "connectors"]) await caller.own("BUG_REPORT_SERVICE", { part });
-  },
+  }),
   GAPS_SERVICE: (caller) => caller.own("GAPS_SERVICE", { topicId: caller.topicId, partitions: [0] }),
   TRANSACTION_OUTCOME_SERVICE: (caller) => caller.own("TRANSACTION_OUTCOME_SERVICE", { topic: caller.topic, partition: 0, firstOffset: 3 }),
   TABLES_SERVICE: (caller) => caller.own("TABLES_SERVICE", { topics: null, hasDetail: true }),
