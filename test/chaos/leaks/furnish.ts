@@ -1,11 +1,14 @@
-/** Creates what the scenes read: topics, a group, schemas, a table, a link, a connector and dead letters. */
+/** Creates what the scenes read: topics, a group, users, schemas, a table, a link, a connector and dead letters. */
 import type { Place } from "../../../src/client/client-connection.ts";
 import { askUntil } from "../../support/local-brokers.ts";
+import { passwordOf } from "../../support/secured-broker.ts";
 import { transact } from "../aging/client-steps.ts";
 import type { Caller } from "./caller.ts";
 import { PATIENCE_MS, SPARE_NODE_ID, type StagedBroker } from "./stage.ts";
 
 export const GROUP_RESOURCE = 32;
+/** The operations that end a session. Each has a user of its name at each broker. */
+export const LOGOUTS = ["logOut", "endSingleSignOn"] as const;
 export const avro = (...fields: string[]): { schema: string } => ({
   schema: JSON.stringify({ type: "record", name: "Order", fields: fields.map((name) => ({ name, type: "int", default: 0 })) }),
 });
@@ -60,6 +63,7 @@ async function furnishBroker(caller: Caller): Promise<void> {
   await createOwnTopic(caller, `jobs${nodeId}`);
   for (const name of [queue, `jobs${nodeId}`]) await openQueue(caller, name, name);
   await openQueue(caller, `idle${nodeId}`, `quiet${nodeId}`);
+  for (const user of LOGOUTS.map((name) => `${name}${nodeId}`)) await caller.api("createUser", { name: user, password: passwordOf(user) });
   Object.assign(caller.defaults, { topic, group });
 }
 

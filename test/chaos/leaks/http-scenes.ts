@@ -1,11 +1,11 @@
 /** The HTTP routes that need more than one generic request. */
 import { VIEW_NAMES } from "../../../src/config/security/console-url.ts";
 import { V3_ROOTS } from "../../../src/console/rest-proxy/metadata-routes.ts";
-import { passwordOf, ROOT } from "../../support/secured-broker.ts";
+import { passwordOf } from "../../support/secured-broker.ts";
 import type { Caller } from "./caller.ts";
-import { avro, insist, write } from "./furnish.ts";
+import { avro, insist, type LOGOUTS, write } from "./furnish.ts";
 import { ACCEPT, own, REJECT, takeFromQueue } from "./kafka-scenes.ts";
-import { type Scenes, serial } from "./scene.ts";
+import { type Scene, type Scenes, serial } from "./scene.ts";
 import { SPARE_NODE_ID } from "./stage.ts";
 
 const FOR_REAL = { dryRun: false, acceptDataLoss: true };
@@ -13,21 +13,23 @@ const SUBJECT = "/registry/subjects/:subject";
 const readCookie = (headers: Headers): string => headers.getSetCookie()[0]!.split(";")[0]!;
 const purge = (caller: Caller, topic: string) => caller.api("deleteTopic", { topic, purge: true, acceptDataLoss: true });
 
+/** The logouts of one user compete for one entry of the metadata log, and one that loses for 10 s is refused. So no two runs share a user. */
+const logInAndOut = (logout: (typeof LOGOUTS)[number]): Scene =>
+  serial(async (caller) => {
+    const user = own(caller, logout);
+    const { headers } = await caller.exchange("POST /api/v1/session", { user, password: passwordOf(user) });
+    await caller.api(logout, {}, { headers: { cookie: readCookie(headers) } });
+  });
+
 const API_SCENES: Scenes = {
-  async "a user logs in and out"(caller) {
-    const { headers } = await caller.exchange("POST /api/v1/session", { user: ROOT, password: passwordOf(ROOT) });
-    await caller.api("logOut", {}, { headers: { cookie: readCookie(headers) } });
-  },
+  "a user logs in and out": logInAndOut("logOut"),
   async "a user logs in at the OpenID provider"(caller) {
     const { text, headers } = await caller.exchange("POST /api/v1/session/sso");
     const { searchParams } = new URL(JSON.parse(text).url);
     const query = `code=${searchParams.get("nonce")}&state=${searchParams.get("state")}`;
     await caller.api("finishSingleSignOn", { query }, { headers: { cookie: readCookie(headers) } });
   },
-  async "a user logs out where there is single sign-on"(caller) {
-    const { headers } = await caller.exchange("POST /api/v1/session", { user: ROOT, password: passwordOf(ROOT) });
-    await caller.api("endSingleSignOn", {}, { headers: { cookie: readCookie(headers) } });
-  },
+  "a user logs out where there is single sign-on": logInAndOut("endSingleSignOn"),
   async "a topic is created, changed and emptied over HTTP"(caller, topic) {
     await caller.api("createTopic", { name: topic, partitions: 1 });
     await caller.api("addPartitions", { topic, total: 2 });
