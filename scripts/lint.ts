@@ -17,7 +17,7 @@ const checks: readonly Check[] = [
   {
     name: "biome",
     command: localBinary("biome"),
-    args: ["check", "--error-on-warnings", "src", "test", "scripts", "package.json", "biome.json", "tsconfig.json"],
+    args: ["check", "--error-on-warnings", "src", "test", "scripts", "packaging", "package.json", "biome.json", "tsconfig.json"],
   },
   { name: "tsc", command: localBinary("tsc"), args: ["-p", "."] },
   { name: "tsc of the pages", command: localBinary("tsc"), args: ["-p", "src/console/pages"] },

@@ -39,9 +39,7 @@ export interface Pod {
 }
 
 export type Step =
-  | { readonly kind: "done" }
-  | { readonly kind: "replace"; readonly pod: Pod }
-  | { readonly kind: "wait" | "fail"; readonly reason: string };
+  { readonly kind: "done" } | { readonly kind: "replace"; readonly pod: Pod } | { readonly kind: "wait" | "fail"; readonly reason: string };
 
 /** The exit code of a broker whose configuration is wrong. Another start would not help. */
 const WRONG_CONFIGURATION = 2;
