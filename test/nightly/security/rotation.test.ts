@@ -118,7 +118,7 @@ async function readApi<Answer>({ type }: Scene, path: string): Promise<Answer> {
   return JSON.parse(await type(`curl -sS --cacert ca.pem -u "admin:$(cat admin.password)" https://${toPageAddress(2)}:8080/api/v1${path}`));
 }
 
-/** The client ids that the command and the HTTP API name for an old password, and whether all their connections are counted. */
+/** The client ids that the command and the HTTP API name for an old password, and how many of their connections are not counted. */
 async function readOldPasswords(scene: Scene) {
   const pick = (findings: readonly Finding[]) => findings.filter(({ code }) => code === "client-old-password");
   const name = (findings: readonly Finding[]) => findings.flatMap(({ applications }) => applications.map(({ clientId }) => clientId));
@@ -128,11 +128,11 @@ async function readOldPasswords(scene: Scene) {
   const connections = findings.reduce((sum, { message }) => sum + Number(/has (\d+) connection/.exec(message)![1]), 0);
   const applications: { connections: number; findings: Finding[] }[] = listed.applications;
   const open = applications.reduce((sum, each) => sum + (pick(each.findings).length > 0 ? each.connections : 0), 0);
-  return { command: name(findings), http: name(pick(served.items)), areAllConnections: connections === open };
+  return { command: name(findings), http: name(pick(served.items)), uncounted: open - connections };
 }
 
 async function expectOldPasswords(scene: Scene, clientIds: readonly string[]): Promise<void> {
-  const wanted = { command: clientIds, http: clientIds, areAllConnections: true };
+  const wanted = { command: clientIds, http: clientIds, uncounted: 0 };
   await askUntil(
     () => readOldPasswords(scene),
     (found) => Bun.deepEquals(found, wanted),
