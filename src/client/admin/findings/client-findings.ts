@@ -70,12 +70,12 @@ export async function gatherFindings(ask: AskBrokers, brokers: readonly number[]
   return [...old, ...suspects.filter(isIdle).map(describeMetadataOnly), ...(await explainUneven(ask, uneven))];
 }
 
-/** A broker that does not respond at all gets no note here, because `readLagAttention` names it. */
+/** Reports the old passwords, and names the brokers whose connections are missing from that report. */
 function judgePasswords(answers: Answers, brokers: readonly number[]): Finding[] {
   const findings = addOldPasswords(answers.flatMap((answer) => answer?.oldPasswords ?? [])).map(describeOldPassword);
-  const unchecked = brokers.filter((_, at) => answers[at] !== undefined && answers[at].oldPasswords === undefined);
+  const unchecked = brokers.filter((_, at) => answers[at]?.oldPasswords === undefined);
   if (unchecked.length === 0) return findings;
-  const [message, remedy] = [describeUnchecked(unchecked), "Releases before 0.8.0 do not report them."];
+  const [message, remedy] = [describeUnchecked(unchecked), "A broker does not report them if it is busy, or older than 0.8.0."];
   return [...findings, { severity: "info", code: "findings-partial", message, remedy, broker: null, applications: [] }];
 }
 

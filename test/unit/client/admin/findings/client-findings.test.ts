@@ -17,6 +17,7 @@ import { type Client, LISTENER_PORT, ORDERS, Rig } from "../../../api/applicatio
 import { type BatchSpec, decompressForTest, makeBatch } from "../../../support/record-batches.ts";
 
 const DAY_MS = 86_400_000;
+const UNCHECKED = { code: "findings-partial", message: "The connections of broker 2 were not checked for old passwords." };
 
 class Cluster {
   readonly one = new Rig();
@@ -124,15 +125,18 @@ describe("client-only-metadata", () => {
       "a tool on the broker's machine",
       ({ one }, client) => [Object.assign(one, { advertised: { host: "10.0.0.1", port: LISTENER_PORT } }), askMetadata(client)],
     ],
-    [
-      "a client beside a broker that gives no report",
-      (cluster, client) => [Object.assign(cluster, { isSecondSilent: true }), askMetadata(client)],
-    ],
     ["another user's client", (cluster, client) => [Object.assign(cluster, { isOperator: false }), askMetadata(client)]],
   ])("no finding for %s", async (_, act) => {
     const cluster = new Cluster();
     const client = cluster.one.connect("shop");
     expect(await (await cluster.run(120, (second) => act(cluster, client, second))).find()).toEqual([]);
+  });
+
+  test("a client beside a broker that gives no report is not named", async () => {
+    const cluster = new Cluster();
+    cluster.isSecondSilent = true;
+    const client = cluster.one.connect("shop");
+    expect(await (await cluster.run(120, () => askMetadata(client))).find()).toMatchObject([UNCHECKED]);
   });
 
   test("a writer on another host proves nothing", async () => {
@@ -186,13 +190,18 @@ describe("topic-uneven", () => {
   test.each<[string, (cluster: Cluster) => unknown]>([
     ["keyless records that fit a sticky partitioner's batch", (cluster) => Object.assign(cluster, { stored: batchOf(() => null) })],
     ["a topic whose partitions have just moved", ({ one }) => one.leaderEpoch++],
-    ["a broker that gives no report", (cluster) => Object.assign(cluster, { isSecondSilent: true })],
     ["a user who may not describe the topic", (cluster) => Object.assign(cluster, { isOperator: false })],
     ["a burst that has ended", (cluster) => cluster.run(40)],
   ])("no finding with %s", async (_, change) => {
     const cluster = await startUneven();
     await change(cluster);
     expect(await cluster.find()).toEqual([]);
+  });
+
+  test("no topic is named if a broker gives no report", async () => {
+    const cluster = await startUneven();
+    cluster.isSecondSilent = true;
+    expect(await cluster.find()).toMatchObject([UNCHECKED]);
   });
 
   test.each<[string, (one: Client, two: Client, second: number) => unknown]>([
@@ -240,9 +249,9 @@ describe("topic-old-timestamps", () => {
     const cluster = new Cluster();
     cluster.isSecondSilent = true;
     write(cluster.one, cluster.one.clock.wallMs() - 8 * DAY_MS);
-    expect(await cluster.find()).toMatchObject([{ remedy: expect.stringContaining("raise the topic's retention.ms") }]);
+    expect(await cluster.find()).toMatchObject([{ remedy: expect.stringContaining("raise the topic's retention.ms") }, UNCHECKED]);
     cluster.one.rules.retentionMs = 30 * DAY_MS;
-    expect(await cluster.find()).toEqual([]);
+    expect(await cluster.find()).toMatchObject([UNCHECKED]);
   });
 
   test("a silence applies to one code of one application", async () => {
@@ -331,13 +340,12 @@ describe("old passwords", () => {
     expect(await list()).toEqual([]);
   });
 
-  test("a broker of an earlier release counts as unchecked, and a silent one hides no other's finding", async () => {
+  test("a broker that is silent or of an earlier release counts as unchecked, and hides no other's finding", async () => {
     const cluster = new Cluster();
     logIn(cluster.one, "shop", true);
     cluster.isSecondEarlier = true;
-    const unchecked = { code: "findings-partial", message: "The connections of broker 2 were not checked for old passwords." };
-    expect(await cluster.find()).toMatchObject([{ code: "client-old-password" }, unchecked]);
+    expect(await cluster.find()).toMatchObject([{ code: "client-old-password" }, UNCHECKED]);
     cluster.isSecondSilent = true;
-    expect(await cluster.find()).toMatchObject([{ code: "client-old-password" }]);
+    expect(await cluster.find()).toMatchObject([{ code: "client-old-password" }, UNCHECKED]);
   });
 });
