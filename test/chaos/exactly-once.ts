@@ -122,6 +122,7 @@ class ExactlyOnceRun {
   private kills = 0;
   private idleKills = 0;
   private isStopping = false;
+  private isFeeding = true;
   private phase = "trouble";
 
   constructor(options: ExactlyOnceOptions, weir: WeirProcess, startBroker: () => Promise<WeirProcess>) {
@@ -136,7 +137,11 @@ class ExactlyOnceRun {
     const follower = startReader(this.weir.bootstrap, "out", this.copy, "follow", "read_committed");
     const progress = setInterval(() => this.options.log?.(this.describe()), progressMs);
     try {
-      const background = Promise.all([this.feed(), this.killBrokers(), this.troubleWorkers()]);
+      // A replaced loop notices its successor only in a transaction, so it needs inputs until the last replacement has ended.
+      const troubles = Promise.all([this.killBrokers(), this.troubleWorkers()]).finally(() => {
+        this.isFeeding = false;
+      });
+      const background = Promise.all([this.feed(), troubles]);
       background.catch(() => this.stop());
       await this.untilGoals();
       this.stop();
@@ -204,14 +209,14 @@ class ExactlyOnceRun {
 
   /** Writes inputs until told to stop. A batch whose answer is lost may be there or not: what counts is the log of `in` as it is at the end. */
   private async feed(): Promise<void> {
-    while (!this.isStopping) {
+    while (this.isFeeding) {
       const connection = await KafkaConnection.open(this.weir.kafkaPort).catch(() => undefined);
       if (connection === undefined) {
         await Bun.sleep(20);
         continue;
       }
       try {
-        while (!this.isStopping) {
+        while (this.isFeeding) {
           if (this.written < this.copy.count + this.options.maxUncopied) await this.feedOnce(connection);
           await Bun.sleep(40);
         }
